@@ -21,10 +21,10 @@ let themes: [Resource] = ["dark", "light", "high-contrast", "colour-blind-safe",
 let program = Target.executableTarget(
     name: "warren",
     dependencies: dependencies([
-        "AMQPClient", "AMQPServer", "Audit", "Auth", "Changes", "Config", "ConsoleApp", "Diagnosis", "DrillModel",
-        "Drills", "Engine", "Journal", "Load", "LocalCluster", "ManagementClient", "ManagementModel",
-        "ManagementServer", "Messages", "MessagesModel", "Monitor", "POSIX", "Proxy", "Recording", "ServerTLS",
-        "Terminal", "CWarrenMalloc", "ArgumentParser", "Logging",
+        "AMQPClient", "AMQPServer", "Audit", "Auth", "Changes", "Config", "ConsoleApp", "ConsoleKit", "Diagnosis",
+        "DrillModel", "Drills", "Engine", "Journal", "Load", "LocalCluster", "ManagementClient", "ManagementModel",
+        "ManagementServer", "Messages", "MessagesModel", "Monitor", "POSIX", "Proxy", "Recording", "Remote", "Reports",
+        "ServerTLS", "Terminal", "CWarrenMalloc", "ArgumentParser", "Logging",
     ]), swiftSettings: settings + cold)
 
 /// What a person sees.
@@ -32,9 +32,27 @@ let console: [Target] = [
     module(
         "Console/ConsoleApp",
         [
-            "AMQP", "Audit", "Changes", "Config", "ConsoleKit", "Diagnosis", "DrillModel", "ManagementModel",
-            "MessagesModel", "Monitor", "Pattern", "Recording", "Terminal", "Topology", "Yams",
+            "AdminPanels", "Changes", "Config", "DrillModel", "MessagesModel", "OverviewPanels", "Pattern", "Recording",
+            "Reports", "Yams",
         ], flags: small, resources: themes),
+    // Panels cannot see the state of the console: only `ConsoleApp` has it.
+    module(
+        "Console/Panels/OverviewPanels",
+        ["Audit", "Changes", "ClientPanels", "ClusterPanels", "DrillModel", "Recording", "Reports"], flags: small),
+    module(
+        "Console/Panels/AdminPanels", ["Changes", "ClientPanels", "ClusterPanels", "Config", "Reports"], flags: small),
+    module(
+        "Console/Panels/ClusterPanels", ["Changes", "DrillModel", "QueuePanels", "Recording", "Reports"], flags: small),
+    module("Console/Panels/ClientPanels", ["Changes", "QueuePanels"], flags: small),
+    module(
+        "Console/Panels/QueuePanels",
+        ["AMQP", "Changes", "Config", "MessagesModel", "PanelKit", "Pattern", "Topology"], flags: small),
+    module(
+        "Console/PanelKit",
+        [
+            "Basics", "Changes", "Config", "ConsoleKit", "Diagnosis", "DrillModel", "ManagementModel", "MessagesModel",
+            "Monitor", "Pattern", "Recording", "Reports", "Terminal",
+        ], flags: small),
     // Tables, charts and forms. It imports no model, so it can know no panel and no queue.
     module("Console/ConsoleKit", ["Basics", "Pattern", "Terminal"]),
     module("Console/Terminal", ["POSIX", "CWarrenNcurses"]),
@@ -43,11 +61,17 @@ let console: [Target] = [
 /// What Warren knows of a broker.
 let insight: [Target] = [
     module(
+        "Insight/Reports", ["Basics", "Diagnosis", "DrillModel", "ManagementModel", "Monitor", "Pattern", "Recording"],
+        flags: small),
+    module(
         "Insight/Recording",
         ["Basics", "Diagnosis", "DrillModel", "ManagementModel", "Monitor", "POSIX", "CWarrenZlib"], flags: small),
     module(
-        "Insight/Changes", ["Audit", "Basics", "Config", "ManagementModel", "Monitor", "POSIX", "Topology"],
-        flags: small),
+        "Insight/Changes",
+        [
+            "Audit", "Basics", "Config", "Diagnosis", "ManagementModel", "MessagesModel", "Monitor", "POSIX",
+            "Terminal", "Topology",
+        ], flags: small),
     module("Insight/Monitor", ["Diagnosis", "DrillModel", "ManagementModel", "Pattern"]),
     module("Insight/Diagnosis", ["Basics", "ManagementModel", "Topology"], flags: small),
     module("Insight/Audit", ["DrillModel", "ManagementModel", "Pattern", "Topology"], flags: small),
@@ -58,7 +82,7 @@ let lab: [Target] = [
     module(
         "Lab/Drills",
         [
-            "AMQP", "AMQPClient", "AMQPServer", "Basics", "DrillModel", "Engine", "Load", "LocalCluster",
+            "AMQP", "AMQPClient", "AMQPServer", "Basics", "Config", "DrillModel", "Engine", "Load", "LocalCluster",
             "ManagementModel", "Pattern", "NIOCore", "NIOPosix",
         ], flags: small),
     module("Lab/Load", ["AMQP", "AMQPClient", "ManagementModel", "Histogram", "NIOCore", "NIOPosix"]),
@@ -66,6 +90,9 @@ let lab: [Target] = [
 
 /// How it reaches a broker.
 let client: [Target] = [
+    module(
+        "Client/Remote",
+        ["AMQPClient", "Config", "ManagementClient", "ManagementModel", "Messages", "Monitor", "Proxy"], flags: cold),
     module(
         "Client/Messages",
         [
@@ -152,9 +179,9 @@ let tests: [Target] = [
     test(
         "Console/ConsoleTests",
         [
-            "AMQP", "Audit", "Basics", "Changes", "Config", "ConsoleApp", "ConsoleKit", "Diagnosis", "DrillModel",
-            "ManagementModel", "MessagesModel", "Monitor", "Pattern", "Recording", "Terminal", "TestSupport",
-            "Topology",
+            "AMQP", "AdminPanels", "Audit", "Changes", "ClientPanels", "ClusterPanels", "Config", "ConsoleApp",
+            "ConsoleKit", "Diagnosis", "DrillModel", "ManagementModel", "MessagesModel", "Monitor", "OverviewPanels",
+            "PanelKit", "Pattern", "QueuePanels", "Recording", "Reports", "Terminal", "TestSupport", "Topology",
         ], exclude: ["Goldens"]),
     test("Console/TerminalTests", ["POSIX", "Terminal"]),
     test(
@@ -219,8 +246,9 @@ let tests: [Target] = [
     test(
         "EndToEnd/ConsoleEndToEndTests",
         [
-            "AMQP", "AMQPClient", "Basics", "Changes", "ConsoleApp", "Diagnosis", "DrillModel", "ManagementClient",
-            "ManagementModel", "Messages", "MessagesModel", "Monitor", "Recording", "Terminal", "TestSupport",
+            "AMQP", "AMQPClient", "AdminPanels", "Basics", "Changes", "ClusterPanels", "ConsoleApp", "DrillModel",
+            "ManagementClient", "ManagementModel", "Messages", "MessagesModel", "Monitor", "OverviewPanels",
+            "QueuePanels", "Recording", "TestSupport",
         ]),
     // How many tests run at a time. All tests are linked into one program, so only one of them depends on it.
     .target(name: "CWarrenTestWidth", path: "Tests/Support/CWarrenTestWidth", publicHeadersPath: "."),
@@ -307,7 +335,8 @@ if tool == "benchmarks" {
     linked: [LinkerSetting]? = nil
 ) -> Target {
     .target(
-        name: "Warren" + path.split(separator: "/")[1], dependencies: dependencies(imports), path: "Sources/" + path,
+        name: "Warren" + path.split(separator: "/").suffix(1).joined(), dependencies: dependencies(imports),
+        path: "Sources/" + path,
         resources: resources, swiftSettings: settings + flags, linkerSettings: linked)
 }
 

@@ -3,9 +3,9 @@ import Foundation
 import WarrenAudit
 import WarrenChanges
 import WarrenConfig
-import WarrenConsoleApp
 import WarrenEngine
 import WarrenManagementModel
+import WarrenRemote
 import WarrenTerminal
 
 /// `warren audit`: the paths on which a broker can lose messages.

@@ -82,7 +82,6 @@ extension BrokerOptions {
 }
 
 extension BrokerPorts {
-    /// The ports by the names of their options.
     var named: [(option: String, port: Int?)] {
         [
             ("--amqp-port", amqp), ("--http-port", http), ("--amqps-port", amqps), ("--https-port", https),

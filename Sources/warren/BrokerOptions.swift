@@ -2,7 +2,6 @@ import ArgumentParser
 import Foundation
 import WarrenAMQPServer
 import WarrenAuth
-import WarrenConsoleApp
 import WarrenEngine
 import WarrenJournal
 import WarrenLocalCluster

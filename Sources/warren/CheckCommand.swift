@@ -2,10 +2,12 @@ import ArgumentParser
 import Foundation
 import WarrenChanges
 import WarrenConfig
-import WarrenConsoleApp
 import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenMonitor
+import WarrenRemote
+import WarrenReports
+import WarrenTerminal
 
 /// `warren check`: the console's diagnosis, for cron, CI and scripts.
 struct CheckCommand: AsyncParsableCommand {
@@ -59,18 +61,20 @@ struct CheckCommand: AsyncParsableCommand {
     func run() async throws {
         let file = try readings.map { try FileHandle(forWritingTo: URL(filePath: $0)) }
         let check = try await remote.orLocalBroker(adding: addresses).withTarget { target in
-            var settings = try target.broker(DisplayOptions.parse([])).settings
-            settings.queues.vhost = vhost ?? settings.queues.vhost
-            if let file { settings.diagnosis.observer = { Self.write($0, to: file) } }
+            let log = ActionLog.standard(environment: ProcessInfo.processInfo.environment)
+            let mutes = try PreferencesFile(beside: log).load().mutes?[target.name]
+            var options = DiagnosisOptions()
+            options.patience = target.context?.patience ?? options.patience
+            if let file { options.observer = { Self.write($0, to: file) } }
             do {
                 return try await Check.observe(
-                    target.endpoints, settings: settings, for: .seconds(time),
-                    beside: .standard(environment: ProcessInfo.processInfo.environment))
+                    target.endpoints, vhost: vhost ?? target.context?.vhost, options: options, for: .seconds(time)
+                ) { Muting(mutes, lossyQueues: target.context?.lossyQueues ?? [], $0) }
             } catch EndpointError.notFound(let what) {
                 throw Failure("--vhost: there is no \(what)", .usage)
             }
         }
-        print(format == .text ? check.text : try check.json())
+        print(format == .text ? check.lines.map(\.visible).joined(separator: "\n") : try check.document.printableJSON())
         if check.verdict.alarms.contains(where: {
             $0.problem.kind != .brokerUnreachable && (failOn == .warning || $0.severity == .critical)
         }) {

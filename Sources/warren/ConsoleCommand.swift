@@ -7,6 +7,7 @@ import WarrenManagementClient
 import WarrenManagementModel
 import WarrenMessages
 import WarrenMonitor
+import WarrenRemote
 import WarrenTerminal
 
 /// `warren` without a subcommand: the console, on a remote broker or on the one in this process.

@@ -33,7 +33,7 @@ struct ConsoleSession {
             var options = ConsoleOptions(actionLog: log)
             options.otherBrokers = { other throws(EndpointError) in try await other.definitions() }
             (options.drills, options.recording) = (ScratchCluster(), writer)
-            options.tellAfterwards = { Main.standardError("warren: \($0.visible)") }
+            options.tellAfterwards = Main.warn
             return try ConsoleRunner(broker: first, options: options, open: contexts.open).run()
         }
     }

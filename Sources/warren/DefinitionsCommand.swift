@@ -2,7 +2,6 @@ import ArgumentParser
 import Foundation
 import WarrenChanges
 import WarrenConfig
-import WarrenConsoleApp
 import WarrenManagementClient
 import WarrenManagementModel
 import WarrenTerminal
@@ -47,7 +46,7 @@ struct DefinitionsCommand: ParsableCommand {
             let comparison = try await remote.adding(source.addresses).withEndpoint { endpoint, _ in
                 try await source.request().compare(with: endpoint)
             }
-            print(comparison.lines.joined(separator: "\n"))
+            print(comparison.lines.map(\.visible).joined(separator: "\n"))
             if !comparison.isEqual { throw Failure("the definitions differ", .no) }
         }
     }
@@ -67,9 +66,9 @@ struct DefinitionsCommand: ParsableCommand {
                 if yes { try target.checkAllowed(unlock: unlock) }
                 let request = try await source.request()
                 var comparison = try await request.compare(with: endpoint)
-                Main.standardOutput(comparison.lines.joined(separator: "\n"))
+                Main.standardOutput(comparison.lines.map(\.visible).joined(separator: "\n"))
                 for case let warning? in [comparison.loginWarning, comparison.messageWarning] {
-                    Main.standardError("warren: \(warning.visible)")
+                    Main.warn(warning)
                 }
                 if comparison.sentCount > 0 {
                     guard yes else { throw Failure("nothing was sent; --yes imports", .no) }

@@ -1,13 +1,15 @@
 import ArgumentParser
 import Foundation
 import WarrenAMQPClient
-import WarrenConsoleApp
+import WarrenChanges
 import WarrenDrillModel
 import WarrenDrills
 import WarrenManagementClient
 import WarrenManagementModel
 import WarrenMessages
 import WarrenProxy
+import WarrenRemote
+import WarrenReports
 import WarrenTerminal
 
 /// `warren drill`: experiments that prove or refute what is said about a broker's reliability.
@@ -165,7 +167,7 @@ struct DrillCommand: ParsableCommand {
                 nodes[0].user, nodes[0].password
             )
             var plan = RemoteTarget.Plan(nil, environment: environment)
-            (plan.urls, plan.allowsInsecure) = (management, remote.insecure)
+            (plan.urls, plan.allowsInsecure, plan.warn) = (management, remote.insecure, Main.warn)
             plan.tls = ClientTLSFiles(
                 authorities: nodes[0].tls?.authorities, certificate: nodes[0].tls?.certificate, key: nodes[0].tls?.key)
             let endpoints = try Failure.reading("--management") {
@@ -210,7 +212,9 @@ struct DrillCommand: ParsableCommand {
         private static func text(of report: DrillReport) -> String {
             let name = report.drill.rawValue
             let place = report.broker.isEmpty ? "" : " on \(report.broker.visible)"
-            let lines = ["== \(name)\(place)", report.drill.claim] + report.text(width: width)
+            let lines =
+                ["== \(name)\(place)", report.drill.claim]
+                + report.lines(width: width) { TextWidth.wrap($0, $1) }.map(\.text.visible)
             return (lines + ["", "\(name): \(report.summary) (\(Int(report.seconds.rounded(.up))) s)", ""]).joined(
                 separator: "\n")
         }

@@ -1,9 +1,9 @@
 import ArgumentParser
 import Foundation
 import WarrenConfig
-import WarrenConsoleApp
 import WarrenManagementClient
 import WarrenManagementModel
+import WarrenRemote
 import WarrenTerminal
 
 /// The options that name a remote broker.
@@ -96,11 +96,13 @@ struct EndpointOptions: ParsableArguments {
             let connector = Connector(
                 places + plan.urls.map(BrokerAddress.init(url:)), user: try user(of: plan),
                 ask: LoginPrompt.isAvailable && plan.context?.token == nil ? LoginPrompt.ask : nil,
-                say: { Main.standardError("warren: \($0.visible)") }, knock: plan.knock)
+                say: Main.warn, knock: plan.knock)
             (plan.urls, plan.login) = try await connector.find()
             return try RemoteTarget(plan)
         } catch let failure as Failure {
             throw failure
+        } catch let problem as RemoteTarget.Problem {
+            throw Failure(problem.description, .usage)
         } catch let error as EndpointError {
             throw error.failure
         } catch {
@@ -128,6 +130,7 @@ struct EndpointOptions: ParsableArguments {
         if !amqpAddresses.isEmpty { (plan.amqpURLs, plan.amqpName) = (amqpAddresses, "--amqp") }
         if !metricsAddresses.isEmpty { (plan.metricsURLs, plan.metricsName) = (metricsAddresses, "--metrics") }
         plan.allowsInsecure = plan.allowsInsecure || insecure
+        plan.warn = Main.warn
         if let cacertfile { plan.tls.authorities = cacertfile }
         if let certfile { (plan.tls.certificate, plan.tls.key) = (certfile, keyfile) }
         if let found { plan.tunnel = try await Tunnel.open(found) }
@@ -176,5 +179,12 @@ extension EndpointError {
         case .unauthorized, .forbidden: Failure(message, .notPermitted)
         default: Failure(message, .unavailable)
         }
+    }
+}
+
+extension RemoteTarget {
+    /// Throws unless a command may change the broker. `unlock` has the names that the user has given.
+    func checkAllowed(unlock: [String]) throws(Failure) {
+        if let reason = refusal(unlock: unlock) { throw Failure(reason, .notPermitted) }
     }
 }

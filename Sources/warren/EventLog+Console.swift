@@ -1,7 +1,6 @@
 import Foundation
 import Logging
 import WarrenChanges
-import WarrenConsoleApp
 import WarrenLocalCluster
 import WarrenTerminal
 

@@ -130,6 +130,9 @@ enum Main {
     /// Writes a line to standard error, or with another terminator a part of one.
     static func standardError(_ text: String, terminator: String = "\n") { put(text + terminator, to: STDERR_FILENO) }
 
+    /// Writes a line after the program's name to standard error, without control characters.
+    @Sendable static func warn(_ text: String) { standardError("warren: \(text.visible)") }
+
     /// Writes a line to standard output at once: a program at the other end of a pipe may wait for it.
     static func standardOutput(_ text: String) { put(text + "\n", to: STDOUT_FILENO) }
 

@@ -3,11 +3,11 @@ import Foundation
 import Synchronization
 import WarrenChanges
 import WarrenConfig
-import WarrenConsoleApp
 import WarrenManagementClient
 import WarrenManagementModel
 import WarrenMessages
 import WarrenMessagesModel
+import WarrenRemote
 import WarrenTerminal
 
 /// `warren messages`: saves, restores and moves the messages of a queue, for scripts.
@@ -164,7 +164,7 @@ struct MessagesCommand: ParsableCommand {
                 let brokers = [target] + (other.map { [$0] } ?? [])
                 if !noCopy, target.context?.allowsCopies != false {
                     order.safetyCopies = Self.log.copies(
-                        of: target.context?.name ?? target.endpoints.map(\.address).min() ?? "")
+                        of: target.name)
                 }
                 for broker in brokers { try broker.checkAllowed(unlock: unlock) }
                 var destination: MessageMover.Destination?
@@ -176,7 +176,7 @@ struct MessagesCommand: ParsableCommand {
                     place += "; the target is in vhost \(farVhost) on \(farEndpoint.address)"
                 }
                 for killed in try Self.log.claimInterruptedMoves() {
-                    Main.standardError("warren: \(killed.interruption.visible)")
+                    Main.warn(killed.interruption())
                 }
                 let tally: MoveTally
                 if order.target == .origin, yes || LoginPrompt.isAvailable {
@@ -244,7 +244,7 @@ struct MessagesCommand: ParsableCommand {
             }
             await source.close()
             let risk = source.hold?.atRisk
-            if case .failure = result, let risk { Main.standardError("warren: \(risk.clause.visible)") }
+            if case .failure = result, let risk { Main.warn(risk.clause) }
             var tally = try result.get()
             tally.atRisk += risk.map { [$0] } ?? []
             return tally
@@ -278,8 +278,4 @@ struct MessagesCommand: ParsableCommand {
             }
         }
     }
-}
-
-extension RemoteTarget {
-    fileprivate var mover: MessageMover { MessageMover(origin: origin, addresses: amqp.find) }
 }

@@ -1,9 +1,9 @@
 import Foundation
 import WarrenChanges
 import WarrenConfig
-import WarrenConsoleApp
 import WarrenManagementClient
 import WarrenManagementModel
+import WarrenRemote
 
 extension OtherBroker {
     /// Connects to the broker and reads its definitions. An endpoint closes its connections when it is dropped.

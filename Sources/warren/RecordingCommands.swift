@@ -5,6 +5,7 @@ import WarrenConsoleApp
 import WarrenManagementClient
 import WarrenManagementModel
 import WarrenRecording
+import WarrenReports
 import WarrenTerminal
 
 /// `warren record`: writes what a console would see, without a terminal.
@@ -75,7 +76,9 @@ struct ReplayCommand: AsyncParsableCommand, ConsoleHost {
                 throw Failure(error.description, .ioError)
             }
         }
-        guard Screen.isAvailable, !report else { return print(recording.report(utcOffset: settings.utcOffset)) }
+        guard Screen.isAvailable, !report else {
+            return print(recording.report(utcOffset: settings.utcOffset, printable: \.visible))
+        }
         try await ConsoleSession.onScreen { try recording.replay(settings: settings) }
     }
 }

@@ -3,6 +3,7 @@ import WarrenConfig
 import WarrenConsoleApp
 import WarrenManagementClient
 import WarrenManagementModel
+import WarrenRemote
 import WarrenTerminal
 
 /// `warren snapshot`: prints the state of a broker once, as text or JSON.
@@ -35,10 +36,10 @@ struct SnapshotCommand: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Columns and rows of the text.", valueName: "120x40"), transform: Self.size)
     var size = ConsoleSession.snapshotSize
 
-    private static let panels = PanelID.all.map(\.name)
+    private static let panels = PanelID.allCases.map(\.name)
 
     private static func panel(_ name: String) throws -> PanelID {
-        guard let panel = PanelID.all.first(where: { $0.name == name }) else {
+        guard let panel = PanelID.allCases.first(where: { $0.name == name }) else {
             throw ValidationError("there is no panel '\(name)': use \(panels.joined(separator: ", "))")
         }
         return panel

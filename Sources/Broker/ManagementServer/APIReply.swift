@@ -14,14 +14,12 @@ struct APIReply: Sendable {
 
     /// Done; there was nothing to create.
     static let done = APIReply(status: 204)
-    /// Created.
     static let created = APIReply(status: 201)
 
     var response: Response {
         Response(status: .init(code: status), headers: headers, body: .init(byteBuffer: ByteBuffer(bytes: body)))
     }
 
-    /// A value as JSON.
     static func json(_ value: some Encodable, status: Int = 200) throws(APIFailure) -> APIReply {
         do {
             return APIReply(

@@ -102,7 +102,6 @@ package struct YAMLFile {
         return value
     }
 
-    /// An error at a node.
     package func error(_ node: Node, _ field: String?, _ reason: String) -> FileError {
         FileError(file: name, line: node.mark?.line, field: field, reason: reason)
     }

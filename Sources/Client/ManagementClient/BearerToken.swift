@@ -87,7 +87,6 @@ package actor BearerToken {
 extension BearerToken: Hashable, CustomReflectable {
     /// Whether both are the same object.
     package static func == (left: BearerToken, right: BearerToken) -> Bool { left === right }
-    /// Feeds its identity to a hasher.
     package nonisolated func hash(into hasher: inout Hasher) { hasher.combine(ObjectIdentifier(self)) }
     /// Nothing, so that `dump` shows no token.
     package nonisolated var customMirror: Mirror { Mirror(self, children: [:]) }

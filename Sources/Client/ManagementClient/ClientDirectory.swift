@@ -54,13 +54,10 @@ actor ClientDirectory {
 }
 
 extension RemoteEndpoint {
-    /// The same consumers with the names of their clients.
     func naming(_ consumers: [ConsumerInfo]) async -> [ConsumerInfo] { await naming(consumers, \.channelDetails) }
 
-    /// The same channels with the names of their clients.
     func naming(_ channels: [ChannelInfo]) async -> [ChannelInfo] { await naming(channels, \.connectionDetails) }
 
-    /// The same items with the names of their clients.
     func naming<Item>(_ items: [Item], _ details: WritableKeyPath<Item, ChannelDetails?>) async -> [Item] {
         // The `connection_details` of a channel or of a stream's client have the connection's name in `name`.
         func connection(_ item: Item) -> String? { item[keyPath: details].flatMap { $0.connectionName ?? $0.name } }

@@ -79,7 +79,6 @@ struct PublishBody: Encodable {
     }
 }
 
-/// The reply to a publish.
 struct PublishReply: Decodable {
     var routed: Bool
 }

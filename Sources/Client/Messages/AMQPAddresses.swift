@@ -5,7 +5,6 @@ package import WarrenProxy
 
 /// The AMQP addresses of a broker: those that the user gave, else the listeners that the broker reports.
 package struct AMQPAddresses: Sendable {
-    /// A management endpoint with its URL and credentials.
     package typealias Management = (endpoint: RemoteEndpoint, url: EndpointURL, credentials: Credentials)
 
     /// From `--amqp` or the context; empty asks the broker.

@@ -40,6 +40,5 @@ package struct QueueFilter: Hashable, Sendable {
     /// Whether both have the same text.
     package static func == (left: QueueFilter, right: QueueFilter) -> Bool { left.text == right.text }
 
-    /// Feeds the text to a hasher.
     package func hash(into hasher: inout Hasher) { hasher.combine(text) }
 }

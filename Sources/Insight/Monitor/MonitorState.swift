@@ -51,7 +51,6 @@ package struct MonitorState: Sendable {
     package var leadership = Sample<[QueueLeadership]>()
     /// The queues that ``leadership`` was requested for: ``watched`` at that time.
     package var leadershipRequestedFor: [QueueID] = []
-    /// The queues that are watched.
     package var watched: [QueueID] = []
     /// The watched queues that the user added: no other queue takes their place.
     package var watchedByUser: Set<QueueID> = []

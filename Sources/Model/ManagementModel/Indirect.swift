@@ -35,6 +35,5 @@ extension Indirect: Equatable where Value: Equatable {
 }
 
 extension Indirect: Hashable where Value: Hashable {
-    /// Hashes the value, not its address.
     package func hash(into hasher: inout Hasher) { hasher.combine(box.value) }
 }

@@ -31,7 +31,6 @@ extension MessageSource {
     package var hold: HoldStatus? { nil }
 }
 
-/// Which messages to read.
 package enum ReadOrder: Hashable, Sendable {
     /// Copies of the messages that pass an exchange from now on.
     case tail(TailOrder)

@@ -14,7 +14,6 @@ package import WarrenTopology
 /// are no text stand in `body_base64`, `routing_key_base64` and `base64`. What JSON cannot say of the properties, such as a name that is not
 /// UTF-8, is kept by `properties_base64`, which then counts in place of `properties` and `headers`.
 package struct SavedMessage: Hashable, Sendable {
-    /// The queue that it was saved from.
     package var queue: QueueID
     /// The exchange that it was published to.
     package var exchange: String
@@ -27,7 +26,6 @@ package struct SavedMessage: Hashable, Sendable {
     /// Whether it was saved in case the broker dropped it, so that the broker may still have it.
     package var isSafetyCopy = false
 
-    /// A message to save.
     package init(queue: QueueID, exchange: String, key: RoutingKey, properties: [UInt8], body: [UInt8]) {
         (self.queue, self.exchange, self.key) = (queue, exchange, key)
         (self.properties, self.body) = (properties, body)

@@ -115,3 +115,9 @@ package enum Figures {
         return "\(whole).\(hundredths < 10 ? "0" : "")\(hundredths)"
     }
 }
+
+/// Both values; nil if one is missing.
+package func both<First, Second>(_ first: First?, _ second: Second?) -> (First, Second)? {
+    guard let first, let second else { return nil }
+    return (first, second)
+}

@@ -116,6 +116,5 @@ package struct Pattern: Hashable, Sendable {
         left.text.utf8.elementsEqual(right.text.utf8) && left.options == right.options
     }
 
-    /// Feeds the text to a hasher.
     package func hash(into hasher: inout Hasher) { hasher.combine(text) }
 }

@@ -1,6 +1,5 @@
 import Foundation
 import Testing
-import WarrenManagementModel
 
 @testable import WarrenChanges
 @testable import WarrenConsoleApp

@@ -1,7 +1,5 @@
 import Foundation
 import Testing
-import WarrenManagementModel
-import WarrenTerminal
 import WarrenTestSupport
 
 @testable import WarrenConsoleApp
@@ -22,7 +20,7 @@ func noConflicts() {
 
 /// How many actions the sources declare.
 private func declaredActions() throws -> Int {
-    let folder = Repository.root.appending(path: "Sources/Console/ConsoleApp")
+    let folder = Repository.root.appending(path: "Sources/Console")
     return try FileManager.default.subpathsOfDirectory(atPath: folder.path).filter { $0.hasSuffix(".swift") }
         .map { try String(contentsOf: folder.appending(path: $0), encoding: .utf8) }
         .reduce(0) { $0 + $1.matches(of: /static let \w+(: Action)? = Action\(/).count }
@@ -30,7 +28,7 @@ private func declaredActions() throws -> Int {
 
 @Test("every declared action has a name of its own, and a key that works wherever the action is offered")
 func everyActionIsReachable() throws {
-    #expect(Action.all.count == PanelID.all.count + (try declaredActions()))
+    #expect(Action.all.count == PanelID.allCases.count + (try declaredActions()))
     for action in Action.all {
         #expect(!action.places.isEmpty)
         for place in action.places {
@@ -39,7 +37,7 @@ func everyActionIsReachable() throws {
     }
 }
 
-@Test("an action in a place that does not offer it changes nothing and says so", arguments: PanelID.all)
+@Test("an action in a place that does not offer it changes nothing and says so", arguments: PanelID.allCases)
 func misroutedAction(panel: PanelID) throws {
     let start = try Fixture.console(monitor: Fixture.objects(), panel: panel)
     for action in Action.all where !start.keyScope.offers(action) {
@@ -52,7 +50,9 @@ func misroutedAction(panel: PanelID) throws {
 @Test("an action that a panel offers for the wrong kind of row says so")
 func wrongTarget() throws {
     var state = try Fixture.console(monitor: Fixture.objects(), panel: .nodes)
-    #expect(Action.purgeQueue.run(&state).isEmpty && state.dialog == nil)
+    let run = try #require(Action.purgeQueue.run)
+    let effects = run(state)
+    #expect(state.apply(effects).isEmpty && state.dialog == nil)
     #expect(state.status == StatusMessage(outcome: .failed, text: "This action does not work on the selected row."))
 }
 

@@ -1,8 +1,7 @@
 import Foundation
 import Testing
-import WarrenManagementModel
-import WarrenTerminal
 
+@testable import WarrenAdminPanels
 @testable import WarrenChanges
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor

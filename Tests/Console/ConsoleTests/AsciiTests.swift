@@ -1,5 +1,4 @@
 import Testing
-import WarrenTerminal
 
 @testable import WarrenConsoleApp
 

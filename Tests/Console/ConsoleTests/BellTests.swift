@@ -1,8 +1,5 @@
 import Foundation
 import Testing
-import WarrenDiagnosis
-import WarrenManagementModel
-import WarrenTerminal
 
 @testable import WarrenConfig
 @testable import WarrenConsoleApp

@@ -1,13 +1,12 @@
 import Foundation
 import Testing
 import WarrenAMQP
-import WarrenManagementModel
 import WarrenMessagesModel
-import WarrenTerminal
 
 @testable import WarrenChanges
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
+@testable import WarrenQueuePanels
 
 private typealias Given = ReadingFixture
 
@@ -198,7 +197,8 @@ struct BrowserTests {
         }
         let labels = Set(["10:00:01", "10:07:30"].map { Grouping.cause.label(of: failed(at: $0)) })
         #expect(labels == ["failed from Sales: System.TimeoutException: no answer"])
-        let page = MessagePage(failed(at: ""), MessagePage.Source(number: 0, width: 80), utcOffset: .zero)
+        let page = MessagePage(
+            failed(at: ""), MessagePage.Source(number: 0, width: 80), clock: LocalClock(offset: .zero))
         #expect(page.lines.map { $0.map(\.text).joined() }.contains(["     at Shop.Pay()", "      at Shop.Main()"]))
     }
 
@@ -302,7 +302,8 @@ struct BrowserTests {
     @Test("a text is shown as it was sent, with its blanks and long lines")
     func text() {
         let source = MessagePage.Source(number: 0, width: 10, format: .text)
-        let page = MessagePage(Given.message(0, body: "{\n    \"a\": 1\n\nabcdefghijklmno"), source, utcOffset: .zero)
+        let page = MessagePage(
+            Given.message(0, body: "{\n    \"a\": 1\n\nabcdefghijklmno"), source, clock: LocalClock(offset: .zero))
         #expect(page.lines.map { $0.map(\.text).joined() }.contains(["{", "    \"a\": 1", "", "abcdefghij", "klmno"]))
     }
 

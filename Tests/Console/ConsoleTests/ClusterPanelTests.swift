@@ -1,11 +1,11 @@
 import Testing
 import WarrenDrillModel
-import WarrenManagementModel
-import WarrenTerminal
 
+@testable import WarrenClusterPanels
 @testable import WarrenConsoleApp
 @testable import WarrenDiagnosis
 @testable import WarrenMonitor
+@testable import WarrenQueuePanels
 
 /// A console on the cluster of ``FailoverFixture`` with queues that are led, followed and mirrored.
 private func console(

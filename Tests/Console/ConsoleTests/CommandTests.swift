@@ -1,7 +1,5 @@
 import Testing
-import WarrenManagementModel
-import WarrenMonitor
-import WarrenTerminal
+import WarrenConfig
 
 @testable import WarrenConsoleApp
 

@@ -1,9 +1,8 @@
 import Testing
-import WarrenManagementModel
-import WarrenMonitor
-import WarrenTerminal
 
+@testable import WarrenChanges
 @testable import WarrenConsoleApp
+@testable import WarrenQueuePanels
 
 /// A queue with so many messages.
 private func queue(ready: Int?, unacked: Int? = 0, type: QueueType? = "classic") -> QueueInfo {

@@ -1,8 +1,8 @@
 import Foundation
 import Testing
-import WarrenManagementModel
-import WarrenTerminal
 
+@testable import WarrenChanges
+@testable import WarrenClientPanels
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
 

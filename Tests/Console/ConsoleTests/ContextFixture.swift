@@ -1,6 +1,3 @@
-import WarrenManagementModel
-import WarrenTerminal
-
 @testable import WarrenConfig
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor

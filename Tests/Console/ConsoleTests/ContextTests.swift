@@ -1,12 +1,15 @@
 import Testing
 import WarrenConfig
 import WarrenDrillModel
-import WarrenManagementModel
 import WarrenMessagesModel
-import WarrenTerminal
 
+@testable import WarrenAdminPanels
+@testable import WarrenChanges
+@testable import WarrenClusterPanels
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
+@testable import WarrenPanelKit
+@testable import WarrenQueuePanels
 
 /// Switching between brokers, and the list of contexts.
 @Suite struct ContextTests {

@@ -1,10 +1,9 @@
 import Testing
 import WarrenDrillModel
-import WarrenManagementModel
-import WarrenTerminal
 
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
+@testable import WarrenQueuePanels
 @testable import WarrenRecording
 
 private func console(

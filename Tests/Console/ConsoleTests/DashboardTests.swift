@@ -1,10 +1,11 @@
 import Testing
-import WarrenDiagnosis
-import WarrenManagementModel
-import WarrenTerminal
 
+@testable import WarrenChanges
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
+@testable import WarrenOverviewPanels
+@testable import WarrenQueuePanels
+@testable import WarrenReports
 
 extension ConsoleState {
     /// The lines of a box of the overview with its border, single-spaced and without meters and charts.
@@ -285,9 +286,8 @@ struct DashboardTests {
             rig.queues[5] = Fixture.queue("hot", "classic", ready: 0, unacked: 0, rates: (900, 900, 900), consumers: 1)
         }
         rig.type("1")
-        rig.handle(
-            .news { $0[OverviewPanel.self].ranking.receive([QueueID(vhost: "/", name: "hot")], vhost: nil, at: $0.now) }
-        )
+        let (hot, now) = (QueueID(vhost: "/", name: "hot"), rig.state.now)
+        rig.handle(.news([OverviewPanel.change { $0.ranking.receive([hot], vhost: nil, at: now) }]))
         rig.pass(11)
         #expect(rig.state[OverviewPanel.self].dashboard.queues.prefix(2).map(\.id.name) == ["payments", "hot"])
         #expect(rig.state.missing(["of 2,000", "900 900"], in: .queues).isEmpty && rig.pages == 0)

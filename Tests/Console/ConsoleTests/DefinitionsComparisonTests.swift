@@ -1,7 +1,5 @@
 import Foundation
 import Testing
-import WarrenManagementModel
-import WarrenTerminal
 
 @testable import WarrenChanges
 @testable import WarrenConsoleApp

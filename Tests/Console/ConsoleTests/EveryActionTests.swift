@@ -1,10 +1,10 @@
 import Testing
-import WarrenDiagnosis
-import WarrenManagementModel
-import WarrenTerminal
 
+@testable import WarrenClusterPanels
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
+@testable import WarrenOverviewPanels
+@testable import WarrenQueuePanels
 @testable import WarrenRecording
 
 /// One check for each action, by its first key or else its command, in the first place it applies. An action without a
@@ -41,7 +41,7 @@ struct ActionCheck {
 
     mutating func check() throws {
         switch action {
-        case _ where PanelID.all.contains { action == .show($0) }:
+        case _ where PanelID.allCases.contains { action == .show($0) }:
             let effects = press(after: [action == .show(.queues) ? "1" : "2"])
             #expect(effects.contains(.monitor(.show(state.panel.resources))) && action == .show(state.panel))
         case .up: checkRow(after: ["j", "j"], is: 1)

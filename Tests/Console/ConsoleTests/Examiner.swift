@@ -1,6 +1,3 @@
-import WarrenDiagnosis
-import WarrenManagementModel
-
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
 

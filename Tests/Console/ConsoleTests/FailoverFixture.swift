@@ -1,9 +1,8 @@
-import WarrenManagementModel
-import WarrenTerminal
-
+@testable import WarrenClusterPanels
 @testable import WarrenConsoleApp
 @testable import WarrenDiagnosis
 @testable import WarrenMonitor
+@testable import WarrenQueuePanels
 
 /// An embedded cluster of three nodes. The user crashes warren2 at 10,000 ms.
 enum FailoverFixture {
@@ -131,7 +130,7 @@ enum FailoverFixture {
         let first = monitor(now: 9_500, change)
         var state = ConsoleState(
             settings: settings, monitor: first, size: Size(columns: columns, rows: rows), panel: panel)
-        state.failover.faultedNodes = ["warren2"]
+        state[FailoverPanel.self].faultedNodes = ["warren2"]
         var examiner = Examiner()
         for time in stride(from: 9_500, through: now, by: 250) {
             var next = monitor(now: time, change)

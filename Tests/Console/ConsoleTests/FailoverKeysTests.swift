@@ -1,7 +1,7 @@
 import Testing
-import WarrenManagementModel
-import WarrenTerminal
 
+@testable import WarrenChanges
+@testable import WarrenClusterPanels
 @testable import WarrenConsoleApp
 @testable import WarrenDiagnosis
 @testable import WarrenMonitor
@@ -335,7 +335,7 @@ func opensAfterFault() throws {
 @Test("a loss that nobody caused here is told of in a line, which becomes more exact and goes with the panel")
 func lossStatus() throws {
     var state = try FailoverFixture.console(now: 9_750, panel: .queues)
-    state.failover.faultedNodes = []
+    state[FailoverPanel.self].faultedNodes = []
     _ = state.press(["s"])
     func see(_ now: Double) {
         let next = answer(now, state)

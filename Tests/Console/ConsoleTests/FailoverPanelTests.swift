@@ -1,10 +1,11 @@
 import Testing
-import WarrenManagementModel
-import WarrenTerminal
 
+@testable import WarrenClusterPanels
 @testable import WarrenConsoleApp
 @testable import WarrenDiagnosis
 @testable import WarrenMonitor
+@testable import WarrenQueuePanels
+@testable import WarrenReports
 
 @Test("after a crash the panel shows who led, what was confirmed, what happened and what is still safe")
 func crash() throws {
@@ -126,7 +127,7 @@ func bounds(least: Double, most: Double?, text: String) {
     var recording = ClusterLog()
     recording.merge(timeline)
     let line = FailoverTimeline(recording, width: 20).queues[0]
-    #expect(FailoverWords.leadership(line).0 == text)
+    #expect(FailoverWords.leadership(line) == text)
     #expect(TextWidth.of(text) <= 11)
 }
 

@@ -55,8 +55,8 @@ func ages() {
 
 @Test("exact counts are grouped by three")
 func exact() {
-    #expect(Figures.exact(28_412) == "28,412")
-    #expect(Figures.exact(1_000_000) == "1,000,000")
-    #expect(Figures.exact(-1_234) == "-1,234")
-    #expect(Figures.exact(Int.min) == "-9,223,372,036,854,775,808")
+    #expect(28_412.grouped == "28,412")
+    #expect(1_000_000.grouped == "1,000,000")
+    #expect((-1_234).grouped == "-1,234")
+    #expect(Int.min.grouped == "-9,223,372,036,854,775,808")
 }

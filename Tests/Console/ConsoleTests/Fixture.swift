@@ -1,6 +1,5 @@
 import Testing
-import WarrenManagementModel
-import WarrenTerminal
+import WarrenConfig
 
 @testable import WarrenChanges
 @testable import WarrenConsoleApp

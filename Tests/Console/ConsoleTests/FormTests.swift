@@ -1,8 +1,6 @@
 import Testing
-import WarrenManagementModel
-import WarrenMonitor
-import WarrenTerminal
 
+@testable import WarrenChanges
 @testable import WarrenConsoleApp
 
 /// A console that has just sent the declaration of a queue with these arguments.
@@ -122,7 +120,7 @@ func completingArguments() throws {
 @Test("a password is shown as stars")
 func secretField() throws {
     var state = try Fixture.console()
-    _ = state.open(
+    state.open(
         Form.leading("Login", verb: "Go", fields: [.secret(FieldKey("password"))], at: state.now) { _ in { _ in [] } })
     state.enter(text: "s3cret")
     #expect(state.form?.fields[0].text == "s3cret")
@@ -133,7 +131,7 @@ func secretField() throws {
 func refusalOfAnotherObject() throws {
     var state = try Fixture.console()
     func bind(in vhost: String) -> Form { .bind(to: QueueID(vhost: vhost, name: "jobs"), at: state.now) }
-    _ = state.open(bind(in: "a"))
+    state.open(bind(in: "a"))
     state.enter(text: "missing")
     guard case .perform(let mutation)? = state.press([.enter, .enter]).first else {
         Issue.record("nothing was sent")
@@ -141,9 +139,9 @@ func refusalOfAnotherObject() throws {
     }
     _ = state.press(["j"])
     _ = state.update(.performed(mutation, .failure(.notFound("exchange 'missing'"))), at: state.now)
-    _ = state.open(bind(in: "b"))
+    state.open(bind(in: "b"))
     #expect(state.form?.fields[0].text == "" && state.form?.refusal == nil)
-    _ = state.open(bind(in: "a"))
+    state.open(bind(in: "a"))
     #expect(state.form?.fields[0].text == "missing")
 }
 

@@ -1,10 +1,8 @@
 import Foundation
 import Testing
-import WarrenManagementModel
-import WarrenMonitor
-import WarrenTerminal
 import WarrenTestSupport
 
+@testable import WarrenChanges
 @testable import WarrenConsoleApp
 
 @Test("the queue list at 80×24")
@@ -245,14 +243,15 @@ func absentCounters() throws {
     #expect(texts[4].contains(" 5.0 0 0 "))
 }
 
-@Test("the tab of the open panel is shown at every width, and all tabs fit in 120 columns", arguments: PanelID.all)
+@Test("the tab of the open panel is shown at every width, and all tabs fit in 120 columns", arguments: PanelID.allCases)
 func tabsFit(panel: PanelID) throws {
     for columns in [40, 41, 55, 79, 80, 120] {
         let tabs = try Fixture.console(columns: columns, rows: 10, panel: panel).lines[1]
         #expect(tabs.contains("\(panel.key?.name ?? "o")[\(panel.type.title.tab)]"), "\(columns) columns: \(tabs)")
         if columns == 120, panel.key != nil {
             #expect(
-                PanelID.all.allSatisfy { $0.key == nil || tabs.contains($0.type.title.tab) } && tabs.hasSuffix("o More")
+                PanelID.allCases.allSatisfy { $0.key == nil || tabs.contains($0.type.title.tab) }
+                    && tabs.hasSuffix("o More")
             )
         }
     }

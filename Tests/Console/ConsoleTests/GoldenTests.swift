@@ -1,6 +1,5 @@
 import Foundation
 import Testing
-import WarrenManagementModel
 
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor

@@ -1,10 +1,9 @@
 import Foundation
 import Testing
 import WarrenConfig
-import WarrenManagementModel
-import WarrenTerminal
 
 @testable import WarrenConsoleApp
+@testable import WarrenQueuePanels
 
 @Test("a key file replaces the keys of the actions it names, and leaves the others theirs")
 func rebinding() throws {

@@ -1,9 +1,8 @@
 import Testing
-import WarrenManagementModel
-import WarrenMonitor
-import WarrenTerminal
 
+@testable import WarrenChanges
 @testable import WarrenConsoleApp
+@testable import WarrenQueuePanels
 
 @Test(
     "moving keeps to the rows, by identity",

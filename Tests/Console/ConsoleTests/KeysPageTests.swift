@@ -1,6 +1,5 @@
 import Foundation
 import Testing
-import WarrenTerminal
 import WarrenTestSupport
 
 @testable import WarrenConsoleApp
@@ -30,7 +29,7 @@ private enum KeysPage {
 
     static var text: String {
         let common = Action.navigation + Action.console
-        var parts = [introduction, table("## Open a panel", rows(PanelID.all.map(Action.show)))]
+        var parts = [introduction, table("## Open a panel", rows(PanelID.allCases.map(Action.show)))]
         let scopes: [(String, [Action.Scope])] = [
             ("Everywhere", [.everywhere]), ("In every list", [.lists, .listsAndDetails]),
             ("In every open object", [.details, .listsAndDetails]),
@@ -39,7 +38,7 @@ private enum KeysPage {
             parts.append(table("## " + title, rows(common.filter { scopes.contains($0.scope) })))
         }
         parts.append("## In one panel")
-        for panel in PanelID.all {
+        for panel in PanelID.allCases {
             let (both, list, detail) = (panel.type.actions.both, panel.type.actions.list, panel.type.actions.detail)
             let own = rows(both) + rows(list, note: " (in the list)") + rows(detail, note: " (in the open object)")
             parts.append(table("### " + panel.name.replacing("-", with: " ").capitalizedFirst, own))

@@ -1,11 +1,10 @@
 import Testing
-import WarrenManagementModel
-import WarrenTerminal
 import WarrenTestSupport
 
 @testable import WarrenConsoleApp
 @testable import WarrenConsoleKit
 @testable import WarrenMonitor
+@testable import WarrenQueuePanels
 
 /// The fixture with names and settings as long as real ones.
 private func monitorWithLongNames() -> MonitorState {

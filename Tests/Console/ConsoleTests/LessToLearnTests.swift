@@ -1,9 +1,9 @@
 import Testing
-import WarrenManagementModel
-import WarrenTerminal
 
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
+@testable import WarrenPanelKit
+@testable import WarrenQueuePanels
 
 extension ConsoleState {
     /// Clicks on a hint of the footer.
@@ -52,7 +52,9 @@ private func hiddenPanels() throws {
     var state = try Fixture.console(columns: 200, monitor: Fixture.monitor(capabilities: broker))
     let lacking: [PanelID] = [.policies, .streams, .shovels, .federationLinks, .featureFlags]
     #expect(state.hiddenPanels == lacking)
-    #expect(Set(ActionMenu.panels(state).actions) == Set(PanelID.all.filter { !lacking.contains($0) }.map(Action.show)))
+    #expect(
+        Set(ActionMenu.panels(state).actions) == Set(PanelID.allCases.filter { !lacking.contains($0) }.map(Action.show))
+    )
     #expect(!state.lines[1].contains("Pol") && state.commandCandidates.completions(of: "sho") == ["show-drill"])
     #expect(HelpScreen.lines(for: state, width: 80, matching: "every stream") == [.head("Nothing found.")])
     _ = state.press([":", "s", "t", "r", .enter])

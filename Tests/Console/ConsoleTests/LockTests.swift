@@ -1,8 +1,8 @@
 import Testing
-import WarrenManagementModel
-import WarrenTerminal
+import WarrenConfig
 
 @testable import WarrenConsoleApp
+@testable import WarrenQueuePanels
 
 @Test("an endpoint beyond this machine opens locked, unless its context says otherwise")
 func whoOpensLocked() {

@@ -1,10 +1,9 @@
 import Foundation
 import Testing
-import WarrenManagementModel
-import WarrenTerminal
 
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
+@testable import WarrenOverviewPanels
 
 @Suite struct LookTests {
     private func drawn(_ columns: Int, _ rows: Int, _ body: (inout Canvas) -> Void) throws -> Frame {

@@ -1,12 +1,10 @@
 import Foundation
 import Testing
-import WarrenDiagnosis
-import WarrenManagementModel
-import WarrenTerminal
 
 @testable import WarrenConfig
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
+@testable import WarrenReports
 
 /// A queue at its limit of 50,000, to which more is published than delivered.
 private func full(_ name: String) -> QueueInfo {

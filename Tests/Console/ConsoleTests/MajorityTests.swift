@@ -1,9 +1,9 @@
 import Testing
-import WarrenManagementModel
-import WarrenTerminal
 
+@testable import WarrenAdminPanels
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
+@testable import WarrenQueuePanels
 
 /// Changes on a cluster without a majority, and changes that get no answer.
 struct MajorityTests {

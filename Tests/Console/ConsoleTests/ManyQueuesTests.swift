@@ -1,8 +1,5 @@
 import Testing
 import WarrenConfig
-import WarrenDiagnosis
-import WarrenManagementModel
-import WarrenTerminal
 import WarrenTestSupport
 
 @testable import WarrenConsoleApp

@@ -1,12 +1,13 @@
 import Foundation
 import Testing
-import WarrenManagementModel
 import WarrenMessagesModel
-import WarrenTerminal
 import WarrenTopology
 
 @testable import WarrenChanges
+@testable import WarrenClusterPanels
 @testable import WarrenConsoleApp
+@testable import WarrenPanelKit
+@testable import WarrenQueuePanels
 
 @Suite("Moving messages from the console")
 struct MovingMessagesTests {

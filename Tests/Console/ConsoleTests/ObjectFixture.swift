@@ -1,5 +1,4 @@
-import WarrenManagementModel
-
+@testable import WarrenClientPanels
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
 

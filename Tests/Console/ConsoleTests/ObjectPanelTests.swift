@@ -1,11 +1,10 @@
 import Testing
-import WarrenManagementModel
-import WarrenMonitor
-import WarrenTerminal
 import WarrenTestSupport
 
 @testable import WarrenChanges
+@testable import WarrenClientPanels
 @testable import WarrenConsoleApp
+@testable import WarrenQueuePanels
 
 private func open(_ panel: PanelID, _ change: (inout MonitorState) -> Void = { _ in }) throws -> ConsoleState {
     try Fixture.console(monitor: Fixture.objects(change), panel: panel)
@@ -84,7 +83,7 @@ func sizesAndKeys() throws {
         "0", "?", .pageDown, .escape, "/", "o", .enter, .escape,
     ]
     for size in [Size(columns: 1, rows: 1), Size(columns: 40, rows: 10), Size(columns: 200, rows: 60)] {
-        for panel in PanelID.all {
+        for panel in PanelID.allCases {
             var state = try open(panel)
             _ = state.update(.resize(size), at: state.now)
             for key in keys {

@@ -1,9 +1,8 @@
 import Testing
-import WarrenManagementModel
-import WarrenTerminal
 
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
+@testable import WarrenQueuePanels
 
 private func waiting(_ name: String, _ type: QueueType = "classic", _ arguments: [String: JSONValue] = [:]) -> QueueInfo
 {

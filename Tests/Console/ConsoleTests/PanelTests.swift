@@ -1,20 +1,18 @@
 import Testing
-import WarrenMonitor
-import WarrenTerminal
 
 @testable import WarrenConsoleApp
 
 /// A panel with a state of its own, of which the console knows nothing.
 private struct CounterPanel: Panel {
-    static let title = PanelTitle(name: "counter", tab: "Counter", summary: "counts")
+    static let title = PanelTitle(tab: "Counter", summary: "counts")
     private var count = 0
 
-    static func perform(_ action: Action, _ state: inout ConsoleState) -> [Effect]? {
-        state[Self.self].count += 1
-        return []
+    mutating func perform(_ action: Action, _ state: any PanelContext) -> [PanelEffect]? {
+        count += 1
+        return [.note("counted")]
     }
 
-    static func draw(_ state: ConsoleState, _ canvas: inout Canvas) {
+    static func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
         canvas.put("count \(state[Self.self].count) and more than fits", .text, column: 0, row: 0)
     }
 }
@@ -42,17 +40,23 @@ func twoPanelsShareAFrame() throws {
     #expect(lines[3].contains("invoices") && lines[3].contains("rabbit@mq-1"))
 }
 
-@Test("a panel keeps a state of its own, which a copy of the console does not share, and stays inside its area")
+@Test(
+    "a panel keeps a state of its own, which a copy of the console does not share, and the console carries out its effects"
+)
 func panelOwnsItsState() throws {
     let before = try Fixture.console()
     var after = before
-    _ = CounterPanel.perform(.down, &after)
-    let box = (PanelID(CounterPanel.self), Rect(column: 2, row: 1, columns: 7, rows: 1))
-    #expect(after.lines(Size(columns: 40, rows: 2), [box]) == ["", "  count 1"])
-    #expect(before.lines(Size(columns: 40, rows: 2), [box]) == ["", "  count 0"])
+    #expect(after.perform(.down, in: CounterPanel.self) == [])
+    func text(_ state: ConsoleState) -> String {
+        var canvas = Canvas(Size(columns: 7, rows: 1), theme: state.theme)
+        CounterPanel.draw(state, &canvas)
+        return canvas.frame.line(0)
+    }
+    #expect(text(after) == "count 1" && after.status?.text == "counted")
+    #expect(text(before) == "count 0" && before.status == nil)
 }
 
-@Test("every panel and its open object draw into an area of any size, and not outside it", arguments: PanelID.all)
+@Test("every panel and its open object draw into an area of any size, and not outside it", arguments: PanelID.allCases)
 func panelFitsAnyArea(panel: PanelID) throws {
     let start =
         panel == .failover

@@ -1,9 +1,10 @@
 import Foundation
 import Testing
-import WarrenManagementModel
 
+@testable import WarrenClusterPanels
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
+@testable import WarrenOverviewPanels
 
 /// Shovels, federation links and features, trimmed from answers of RabbitMQ 4.3.6 and 4.0.5.
 extension Fixture {

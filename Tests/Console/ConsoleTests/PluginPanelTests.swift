@@ -1,7 +1,8 @@
 import Testing
-import WarrenManagementModel
-import WarrenTerminal
 
+@testable import WarrenAdminPanels
+@testable import WarrenChanges
+@testable import WarrenClusterPanels
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
 

@@ -1,9 +1,8 @@
 import Testing
-import WarrenManagementModel
-import WarrenTerminal
 
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
+@testable import WarrenQueuePanels
 
 private let orders = PolicyInfo(
     vhost: "/", name: "orders", pattern: "^orders", definition: ["max-length": 100_000, "message-ttl": 60_000])

@@ -1,9 +1,7 @@
 import Testing
-import WarrenManagementModel
-import WarrenMonitor
-import WarrenTerminal
 
 @testable import WarrenConsoleApp
+@testable import WarrenQueuePanels
 
 /// An action that is not possible in some state, and the reason that the console gives.
 private struct Impossible: Sendable, CustomTestStringConvertible {

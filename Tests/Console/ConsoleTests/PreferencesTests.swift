@@ -1,7 +1,5 @@
 import Foundation
 import Testing
-import WarrenManagementModel
-import WarrenTerminal
 import WarrenTestSupport
 
 @testable import WarrenChanges

@@ -1,7 +1,4 @@
 import Testing
-import WarrenDiagnosis
-import WarrenManagementModel
-import WarrenTerminal
 
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor

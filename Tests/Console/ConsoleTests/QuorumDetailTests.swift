@@ -1,10 +1,10 @@
 import Testing
-import WarrenManagementModel
 import WarrenMessagesModel
-import WarrenTerminal
 
+@testable import WarrenClientPanels
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
+@testable import WarrenQueuePanels
 
 /// A quorum queue with fields as RabbitMQ 4.3.6 writes them.
 private func queue(_ fields: String) -> [QueueInfo] {

@@ -1,10 +1,9 @@
 import Testing
-import WarrenBasics
-import WarrenManagementModel
-import WarrenTerminal
+import WarrenConfig
 import WarrenTestSupport
 
 @testable import WarrenConsoleApp
+@testable import WarrenQueuePanels
 
 private let seeds = TestRun.seeds("WARREN_INPUT", 2, long: 8)
 

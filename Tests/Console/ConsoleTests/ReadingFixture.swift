@@ -1,13 +1,12 @@
 import Foundation
 import Testing
 import WarrenAMQP
-import WarrenManagementModel
 import WarrenMessagesModel
-import WarrenTerminal
 
 @testable import WarrenChanges
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
+@testable import WarrenQueuePanels
 
 /// A console that tails the exchange `orders`, or shows the stream `events`.
 enum ReadingFixture {

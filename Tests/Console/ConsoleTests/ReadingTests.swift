@@ -1,11 +1,10 @@
 import Testing
 import WarrenAMQP
-import WarrenManagementModel
 import WarrenMessagesModel
-import WarrenTerminal
 
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
+@testable import WarrenQueuePanels
 
 private typealias Given = ReadingFixture
 

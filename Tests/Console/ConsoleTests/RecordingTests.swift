@@ -1,13 +1,10 @@
 import Foundation
 import Testing
-import WarrenDiagnosis
-import WarrenManagementModel
-import WarrenMonitor
-import WarrenTerminal
 
 @testable import WarrenChanges
 @testable import WarrenConsoleApp
 @testable import WarrenRecording
+@testable import WarrenReports
 
 /// A console that has seen four refreshes, five seconds apart from 00:01:05 on, with a memory alarm in the third.
 private func watched() throws -> ConsoleState {
@@ -65,7 +62,7 @@ private func watched() throws -> ConsoleState {
         #expect(ready() == 3_000 && state.panel == .overview)
         _ = state.press(["2", "p"])
         #expect(state.dialog == nil && state.status?.text.contains("read-only") == true)
-        for panel in PanelID.all where panel.isRecorded {
+        for panel in PanelID.allCases where panel.isRecorded {
             _ = state.show(panel)
             #expect(!state.lines.joined().contains("oading"), "\(panel)")
         }
@@ -120,7 +117,7 @@ private func watched() throws -> ConsoleState {
     @Test("the report has the events, the peaks and what was not measured")
     func report() throws {
         try record()
-        let report = try Recording(path: path).report(utcOffset: .zero)
+        let report = try Recording(path: path).report(utcOffset: .zero, printable: \.visible)
         for part in ["| 00:01:15.0 |", "ended: memory alarm", "| Messages ready |", "Not counted: no probe ran."] {
             #expect(report.contains(part), "\(report)")
         }
@@ -146,7 +143,7 @@ private func watched() throws -> ConsoleState {
         }
         var recorder = Recorder(writer: try RecordingWriter(path: path))
         try recorder.save(&state, isLast: true)
-        let report = try Recording(path: path).report(utcOffset: .zero)
+        let report = try Recording(path: path).report(utcOffset: .zero, printable: \.visible)
         #expect(
             report.split(separator: "\n")[1...3] == [
                 "- RabbitMQ 3.10.8 was watched on 1970-01-01 from 00:01:05.0 to 00:01:40.0 UTC.",

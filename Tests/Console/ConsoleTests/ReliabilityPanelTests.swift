@@ -1,11 +1,11 @@
 import Testing
 import WarrenDrillModel
-import WarrenManagementModel
-import WarrenTerminal
 
 @testable import WarrenAudit
+@testable import WarrenChanges
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
+@testable import WarrenOverviewPanels
 
 extension Fixture {
     /// The audit of three queues: one is transient, one drops its oldest messages, one is safe.

@@ -1,10 +1,9 @@
 import Testing
-import WarrenManagementModel
-import WarrenTerminal
 
 @testable import WarrenConsoleApp
 @testable import WarrenDiagnosis
 @testable import WarrenMonitor
+@testable import WarrenPanelKit
 
 /// A console for a user with few rights, with the answers that RabbitMQ 3.10 to 4.3 gives.
 private func console(

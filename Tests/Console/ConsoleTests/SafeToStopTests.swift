@@ -1,7 +1,6 @@
 import Testing
-import WarrenManagementModel
-import WarrenTerminal
 
+@testable import WarrenClusterPanels
 @testable import WarrenConsoleApp
 @testable import WarrenDiagnosis
 @testable import WarrenMonitor

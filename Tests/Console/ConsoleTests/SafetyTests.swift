@@ -1,10 +1,8 @@
 import Testing
-import WarrenManagementModel
-import WarrenMonitor
-import WarrenTerminal
 
 @testable import WarrenChanges
 @testable import WarrenConsoleApp
+@testable import WarrenQueuePanels
 
 @Test("a console that waits does not spin, whatever panel is open when the selection moves")
 func noSpinning() throws {

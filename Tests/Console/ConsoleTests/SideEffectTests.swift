@@ -1,10 +1,10 @@
 import Testing
-import WarrenManagementModel
-import WarrenTerminal
 
+@testable import WarrenAdminPanels
 @testable import WarrenChanges
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
+@testable import WarrenQueuePanels
 
 /// What the dialogs say on topologies that `SideEffectPropertyTests` cannot build or judge: plugins, missing figures,
 /// and harm that shows later.

@@ -1,7 +1,6 @@
 import Testing
-import WarrenManagementModel
-import WarrenTerminal
 
+@testable import WarrenAdminPanels
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
 

@@ -1,10 +1,10 @@
 import Foundation
 import Testing
 import WarrenConfig
-import WarrenTerminal
 import WarrenTestSupport
 
 @testable import WarrenConsoleApp
+@testable import WarrenOverviewPanels
 
 @Test("the built-in themes are the files of the project, word for word")
 func builtInThemesAreTheFiles() throws {

@@ -1,10 +1,11 @@
 import Testing
-import WarrenManagementModel
 import WarrenMessagesModel
-import WarrenTerminal
 
+@testable import WarrenChanges
+@testable import WarrenClientPanels
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
+@testable import WarrenQueuePanels
 
 /// A user who does what the tour says, on a pretended shop that makes every change.
 private struct Tourist {
@@ -108,7 +109,7 @@ struct TourTests {
         var before = try Tourist()
         try before.follow(until: step)
         let next = Tour.Step.allCases.drop { $0 != step }.dropFirst().first
-        for panel in PanelID.all {
+        for panel in PanelID.allCases {
             var tourist = before
             _ = tourist.state.show(panel)
             try tourist.follow(until: next)

@@ -2,11 +2,10 @@ import Foundation
 import Testing
 import WarrenAMQPClient
 import WarrenManagementClient
-import WarrenManagementModel
 import WarrenMessages
-import WarrenTerminal
 import WarrenTestSupport
 
+@testable import WarrenAdminPanels
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
 

@@ -1,11 +1,10 @@
 import Testing
 import WarrenManagementClient
-import WarrenManagementModel
-import WarrenMonitor
-import WarrenTerminal
 import WarrenTestSupport
 
 @testable import WarrenConsoleApp
+@testable import WarrenOverviewPanels
+@testable import WarrenQueuePanels
 
 @Suite("the overview on real brokers", .integration, .ownThread, .serialized)
 struct DashboardTests {

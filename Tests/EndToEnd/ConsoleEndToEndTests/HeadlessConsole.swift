@@ -1,9 +1,7 @@
 import Foundation
 import Synchronization
 import WarrenManagementClient
-import WarrenManagementModel
 import WarrenMessagesModel
-import WarrenTerminal
 import WarrenTestSupport
 
 @testable import WarrenChanges
@@ -48,7 +46,7 @@ final class HeadlessConsole {
         }
         services = BrokerServices(
             endpoint: endpoint, monitor: client, mover: mover,
-            post: { event in news.events.withLock { $0.append(event) } })
+            post: { effects in news.events.withLock { $0.append(.news(effects)) } })
         state = ConsoleState(
             settings: settings, monitor: MonitorState(endpoints: [endpoint.address], queues: settings.queues),
             size: Size(columns: 120, rows: 30), panel: .overview)
@@ -117,7 +115,10 @@ final class HeadlessConsole {
                 await handle(.reread(ticket, reading))
             case .perform(let mutation) where mutation.words.verb == "read":
                 // It lasts until a later key puts the messages back.
-                Task { [services] in services.post(.performed(mutation, await mutation.run(services))) }
+                Task { [services, news] in
+                    let result = await mutation.run(services)
+                    news.events.withLock { $0.append(.performed(mutation, result)) }
+                }
             case .perform(let mutation):
                 await handle(.performed(mutation, await mutation.run(services)))
             case .verify(let mutation): await handle(.verified(mutation, isDone: await mutation.isDone(at: endpoint)))

@@ -1,9 +1,6 @@
 import Testing
 import WarrenAMQPClient
-import WarrenManagementModel
 import WarrenMessages
-import WarrenMonitor
-import WarrenTerminal
 import WarrenTestSupport
 
 @testable import WarrenConsoleApp

@@ -1,14 +1,12 @@
 import Testing
 import WarrenAMQPClient
-import WarrenDiagnosis
-import WarrenManagementModel
 import WarrenMessages
 import WarrenMessagesModel
-import WarrenMonitor
-import WarrenTerminal
 import WarrenTestSupport
 
+@testable import WarrenClusterPanels
 @testable import WarrenConsoleApp
+@testable import WarrenQueuePanels
 @testable import WarrenRecording
 
 /// Presses every key in every place, on every kind of object. An offered action must work; any
@@ -52,7 +50,7 @@ private struct Walk {
     /// terminal test presses its key), a restart needs a node that is down, and a stop needs a running move.
     /// The changes of panels without a key have tests of their own.
     static let changes = Set(
-        PanelID.all.filter { $0.key != nil }.flatMap { KeyScope.panel($0).actions + KeyScope.detail($0).actions }
+        PanelID.allCases.filter { $0.key != nil }.flatMap { KeyScope.panel($0).actions + KeyScope.detail($0).actions }
     ).filter { $0.group == .change }
         .subtracting([.probe, .restartNode, .stopMove])
 

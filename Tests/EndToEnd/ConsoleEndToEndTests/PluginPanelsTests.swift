@@ -1,8 +1,6 @@
 import Foundation
 import Testing
 import WarrenManagementClient
-import WarrenManagementModel
-import WarrenTerminal
 import WarrenTestSupport
 
 @testable import WarrenConsoleApp

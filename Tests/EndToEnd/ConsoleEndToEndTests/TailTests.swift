@@ -2,14 +2,12 @@ import Synchronization
 import Testing
 import WarrenAMQP
 import WarrenAMQPClient
-import WarrenManagementModel
 import WarrenMessages
 import WarrenMessagesModel
-import WarrenMonitor
-import WarrenTerminal
 import WarrenTestSupport
 
 @testable import WarrenConsoleApp
+@testable import WarrenQueuePanels
 
 /// Tails an exchange and reads a stream by keys, while another client checks that nothing changes for it.
 @Suite("the live tail on RabbitMQ", .integration, .ownThread, .serialized)

@@ -1,8 +1,5 @@
 import Testing
 import WarrenManagementClient
-import WarrenManagementModel
-import WarrenMonitor
-import WarrenTerminal
 import WarrenTestSupport
 
 @testable import WarrenConsoleApp

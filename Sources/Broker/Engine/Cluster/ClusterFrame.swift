@@ -42,7 +42,6 @@ struct ClusterFrame {
         /// How many more bytes the receiver may send (8); 0 says that the relay's client is gone, and that all it has
         /// sent came before.
         case relayWindow = 6
-        /// The relay is closed.
         case relayClosed = 7
         /// The leader of a mirrored queue starts a session with a mirror; see `MirrorBegin`. The group field of all
         /// mirror frames holds the queue's id, and their payload begins with a `MirrorHeader`.

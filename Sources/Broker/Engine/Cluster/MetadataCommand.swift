@@ -4,7 +4,6 @@ internal import WarrenRaft
 
 /// A command in the log of the metadata, which every node applies.
 enum MetadataCommand {
-    /// A change of the topology.
     case change(TopologyChange)
     /// The proposing node has started: its transient queues are removed. Once it has applied this entry itself, it has
     /// caught up with everything that was committed before it started. The leader fills in which nodes are up: one of

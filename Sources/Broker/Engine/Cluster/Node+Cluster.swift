@@ -34,7 +34,6 @@ extension Node {
         cluster?.stopped(peer)
     }
 
-    /// Whether the node leads the cluster's metadata.
     package var leadsMetadata: Bool { cluster?.metadata.replica.isLeader ?? false }
 
     /// The node's number in the cluster, from 1.

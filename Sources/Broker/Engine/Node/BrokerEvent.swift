@@ -13,7 +13,6 @@ package enum BrokerEvent: Hashable, Sendable {
 
     /// A login was refused, over AMQP or HTTP.
     case loginRefused(user: String, address: String)
-    /// The broker closed a connection.
     case connectionClosed(user: String, address: String, reason: String)
     /// The broker closed a channel because of its client.
     case channelClosed(user: String, address: String, reason: String)

@@ -1,6 +1,5 @@
 internal import WarrenAMQP
 
-/// The timers of a node.
 extension Node {
     /// Timers that have not fired; for tests.
     var timerCount: Int { timers.count }

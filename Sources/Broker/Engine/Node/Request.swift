@@ -73,7 +73,6 @@ struct ExchangeFlags {
     var arguments = FieldTable()
 }
 
-/// The answer to a request.
 enum Answer {
     case done
     case declared(queue: String, messages: Int, consumers: Int)

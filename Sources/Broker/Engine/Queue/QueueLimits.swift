@@ -18,7 +18,6 @@ struct QueueLimits: Hashable {
     /// No limits.
     static let none = QueueLimits()
 
-    /// Whether the length is limited at all.
     var limitsLength: Bool { maxLength != nil || maxBytes != nil }
 
     /// Whether so many messages or bytes exceed a limit.

@@ -195,7 +195,6 @@ enum MessageRecord {
         shape.bodyOffset + 8 + index * MemoryLayout<Chunk>.stride
     }
 
-    /// Bytes of one of the chunks of a body.
     static func chunkBytes(_ index: Int, of bodyBytes: Int) -> Int {
         min(Limits.chunkBytes, bodyBytes - index * Limits.chunkBytes)
     }

@@ -99,7 +99,6 @@ extension MessageStore {
         return journal.location
     }
 
-    /// Journals that messages have ended.
     func journal(ends names: [MessageName], commit: UInt64?) {
         var writer = append(
             .settle, or: .transactionSettle, ofCommit: commit, byteCount: names.count * MessageName.byteCount)

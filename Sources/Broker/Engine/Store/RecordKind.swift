@@ -133,7 +133,6 @@ struct PublishRecord {
         }
     }
 
-    /// One of the names.
     func name(_ index: Int) -> MessageName {
         var row = ByteReader(nameTable, at: index * nameBytes)
         // `init` has checked that all names are there.

@@ -12,7 +12,6 @@ final class TransactionOutbox: CommitWaiter {
         case message(OutboxMessage, of: UInt64)
         /// The quorum queue settles deliveries that it keeps for a transaction.
         case settlement(PreparedName, QuorumSettlement, of: UInt64)
-        /// The end of a transaction.
         case end(UInt64)
     }
 

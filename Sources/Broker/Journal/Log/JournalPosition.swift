@@ -1,18 +1,18 @@
 /// A position in a node's journal: the bytes written since the journal began. Positions only grow, even over restarts
 /// of the node.
 @frozen
-public struct JournalPosition: Hashable, Comparable, Sendable {
+package struct JournalPosition: Hashable, Comparable, Sendable {
     /// Bytes since the journal began.
-    public let rawValue: UInt64
+    package let rawValue: UInt64
 
     /// The position after `rawValue` bytes.
     @inlinable
-    public init(_ rawValue: UInt64) { self.rawValue = rawValue }
+    package init(_ rawValue: UInt64) { self.rawValue = rawValue }
 
     /// The beginning.
-    public static let zero = JournalPosition(0)
+    package static let zero = JournalPosition(0)
 
     /// Earlier positions are smaller.
     @inlinable
-    public static func < (left: JournalPosition, right: JournalPosition) -> Bool { left.rawValue < right.rawValue }
+    package static func < (left: JournalPosition, right: JournalPosition) -> Bool { left.rawValue < right.rawValue }
 }

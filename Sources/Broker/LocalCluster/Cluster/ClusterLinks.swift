@@ -2,7 +2,6 @@ internal import Synchronization
 
 /// The links between the nodes of a cluster, and the faults injected into them.
 final class ClusterLinks: Sendable {
-    /// One link.
     struct Link: Sendable {
         /// The numbers of the nodes at its ends, the lower one first.
         let ends: (UInt32, UInt32)

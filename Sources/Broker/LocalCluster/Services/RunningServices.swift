@@ -31,7 +31,6 @@ package struct RunningServices: Sendable {
         }
     }
 
-    /// The endpoint of each node.
     var nodeEndpoints: [EmbeddedEndpoint] {
         guard case .cluster(let cluster, _) = brokers else { return [endpoint] }
         return cluster.names.indices.map { cluster.endpoint(of: $0 + 1) }

@@ -1,20 +1,20 @@
 /// The members of a group: voters, and learners, which receive the log without counting for majorities (thesis §4.2.1).
 ///
 /// The lists are sorted, so that nothing depends on the order in which members were named.
-public struct Membership: Hashable, Sendable {
+package struct Membership: Hashable, Sendable {
     /// Most members of a group, learners included. A Raft group of more is slower and no safer.
-    public static let maxMembers = 64
+    package static let maxMembers = 64
 
     /// The members whose votes and acknowledgements count for majorities.
-    public private(set) var voters: [MemberID]
+    package private(set) var voters: [MemberID]
     /// The members that only receive the log.
-    public private(set) var learners: [MemberID]
+    package private(set) var learners: [MemberID]
 
     /// No members: a member that joins later starts with this, until a leader sends it the membership.
-    public static let none = Membership(voters: [])
+    package static let none = Membership(voters: [])
 
     /// Makes a membership. Traps if a member is named twice, or if there are too many.
-    public init(voters: [MemberID], learners: [MemberID] = []) {
+    package init(voters: [MemberID], learners: [MemberID] = []) {
         self.voters = voters.sorted()
         self.learners = learners.sorted()
         precondition(isValid, "a membership names each member once, and at most \(Self.maxMembers) of them")
@@ -34,13 +34,13 @@ public struct Membership: Hashable, Sendable {
     }
 
     /// The smallest number of voters that is more than half of them.
-    public var majority: Int { voters.count / 2 + 1 }
+    package var majority: Int { voters.count / 2 + 1 }
 
     /// Whether the member is in it, as voter or as learner.
-    public func contains(_ member: MemberID) -> Bool { voters.contains(member) || learners.contains(member) }
+    package func contains(_ member: MemberID) -> Bool { voters.contains(member) || learners.contains(member) }
 
     /// Whether the member votes.
-    public func isVoter(_ member: MemberID) -> Bool { voters.contains(member) }
+    package func isVoter(_ member: MemberID) -> Bool { voters.contains(member) }
 
     /// The membership after one change; nil when the change makes no sense here.
     ///
@@ -66,7 +66,7 @@ public struct Membership: Hashable, Sendable {
 }
 
 /// One step from a membership to the next.
-public enum MembershipChange: Hashable, Sendable {
+package enum MembershipChange: Hashable, Sendable {
     /// A new member receives the log, and does not vote yet.
     case addLearner(MemberID)
     /// A learner that has caught up begins to vote.
@@ -77,7 +77,7 @@ public enum MembershipChange: Hashable, Sendable {
 
 extension Membership: CustomStringConvertible {
     /// Voters, and learners behind a plus sign.
-    public var description: String {
+    package var description: String {
         let names = voters.map(\.description).joined(separator: ",")
         return learners.isEmpty ? names : names + "+" + learners.map(\.description).joined(separator: ",")
     }

@@ -41,9 +41,9 @@ internal import WarrenBasics
 ///
 /// Sources: Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm (Extended Version)" (Raft §);
 /// Ongaro, "Consensus: Bridging Theory and Practice" (thesis §).
-public struct RaftGroup: Sendable {
+package struct RaftGroup: Sendable {
     /// What a member is doing.
-    public enum Role: Sendable {
+    package enum Role: Sendable {
         /// Follows a leader, or waits for one.
         case follower
         /// Asks whether it would win an election (thesis §9.6).
@@ -55,37 +55,36 @@ public struct RaftGroup: Sendable {
     }
 
     /// The group's number, given by the owner.
-    public let id: UInt64
-    /// Which of its members this is.
-    public let member: MemberID
+    package let id: UInt64
+    package let member: MemberID
     /// Times and limits.
-    public let settings: RaftSettings
+    package let settings: RaftSettings
 
     /// What it is doing.
-    public internal(set) var role = Role.follower
+    package internal(set) var role = Role.follower
     /// The latest term it has seen.
-    public internal(set) var term: UInt64
+    package internal(set) var term: UInt64
     /// Whom it voted for in this term.
-    public internal(set) var vote: MemberID?
+    package internal(set) var vote: MemberID?
     /// The leader of this term, as far as it is known.
-    public internal(set) var leader: MemberID?
+    package internal(set) var leader: MemberID?
     /// The highest index known to be committed.
-    public internal(set) var commitIndex: UInt64
+    package internal(set) var commitIndex: UInt64
     /// The highest index given out to be applied.
-    public internal(set) var appliedIndex: UInt64
+    package internal(set) var appliedIndex: UInt64
     /// The highest index that is durable here, as far as the owner has said.
-    public internal(set) var durableIndex: UInt64
+    package internal(set) var durableIndex: UInt64
     /// The position and the membership of the newest snapshot here.
-    public internal(set) var snapshot: SnapshotMark
+    package internal(set) var snapshot: SnapshotMark
     /// Whether an event has left something for `flush` to do.
-    public internal(set) var needsFlush = false
+    package internal(set) var needsFlush = false
 
     var log: RaftLog
     var memberships: MembershipHistory
     var random: SplitMix64
     #if PLANTED_FAULTS
         /// A deliberate bug, which only tests set.
-        public var plantedFault: PlantedFault?
+        package var plantedFault: PlantedFault?
     #endif
 
     // Peers.
@@ -156,7 +155,7 @@ public struct RaftGroup: Sendable {
     ///   - settings: Times and limits, the same for all members.
     ///   - seed: Seed of its random time-outs, different for each member.
     ///   - now: The time, in nanoseconds.
-    public init(
+    package init(
         id: UInt64, member: MemberID, stored: StoredState, upNodes: [UInt32] = [],
         settings: RaftSettings = RaftSettings(), seed: UInt64, now: UInt64
     ) {
@@ -197,32 +196,32 @@ public struct RaftGroup: Sendable {
     }
 
     /// The members, as of the last entry of the log: a change is in force before it is committed (thesis §4.1).
-    public var membership: Membership { memberships.latest }
+    package var membership: Membership { memberships.latest }
     /// The membership at an index of the log that is not below its base.
-    public func membership(at index: UInt64) -> Membership { memberships.membership(at: index) }
+    package func membership(at index: UInt64) -> Membership { memberships.membership(at: index) }
     /// The last entry of the log.
-    public var lastPosition: LogPosition { log.last }
+    package var lastPosition: LogPosition { log.last }
     /// The entry before the first that the log still has.
-    public var basePosition: LogPosition { log.base }
+    package var basePosition: LogPosition { log.base }
     /// Memory of the entries in the log, in bytes.
-    public var logBytes: Int { log.byteCount }
+    package var logBytes: Int { log.byteCount }
     /// Whether this member leads and has applied all that was committed before it did.
-    public var hasCaughtUpAsLeader: Bool { role == .leader && termStart <= appliedIndex }
+    package var hasCaughtUpAsLeader: Bool { role == .leader && termStart <= appliedIndex }
     /// Whether this member votes.
-    public var isVoter: Bool { memberships.latest.isVoter(member) }
+    package var isVoter: Bool { memberships.latest.isVoter(member) }
     /// The hard state, durable or not.
-    public var hardState: HardState { HardState(term: term, vote: vote) }
+    package var hardState: HardState { HardState(term: term, vote: vote) }
 
     /// The term of the entry at an index; nil when the log does not hold it.
-    public func term(at index: UInt64) -> UInt64? { log.term(at: index) }
+    package func term(at index: UInt64) -> UInt64? { log.term(at: index) }
 
     /// The entry at an index; nil when the log does not hold it.
-    public func entry(at index: UInt64) -> RaftEntry? {
+    package func entry(at index: UInt64) -> RaftEntry? {
         index > log.base.index && index <= log.last.index ? log[index] : nil
     }
 
     /// When `tick` is to be called at the latest, in nanoseconds; nil when nothing is awaited. Valid after `flush`.
-    public var nextDeadline: UInt64? {
+    package var nextDeadline: UInt64? {
         guard role == .leader else { return electionDeadline }
         var earliest = UInt64.max
         if let transfer { earliest = min(earliest, transfer.deadline) }

@@ -4,41 +4,41 @@
 /// Each item says which group it is of. Entries lie side by side in one array, so that nothing is allocated per item.
 /// The order to follow: hand over the writes, send the messages (they may overtake the writes: what promises something
 /// is held back until the write is reported as persisted), apply, then answer reads.
-public struct RaftOutput: Sendable {
+package struct RaftOutput: Sendable {
     /// To be persisted, in this order.
-    public var writes: [RaftWrite] = []
+    package var writes: [RaftWrite] = []
     /// To be sent; they may be lost, reordered and duplicated on the way.
-    public var messages: [RaftMessage] = []
+    package var messages: [RaftMessage] = []
     /// To be applied to the groups' state machines, in this order.
-    public var applies: [RaftApply] = []
+    package var applies: [RaftApply] = []
     /// Reads that may be answered now, and reads that have failed.
-    public var reads: [RaftRead] = []
+    package var reads: [RaftRead] = []
     /// Pieces of snapshots that a leader needs; answered by `RaftGroup.supplySnapshot`.
-    public var snapshotReads: [SnapshotRead] = []
+    package var snapshotReads: [SnapshotRead] = []
     /// Pieces of a snapshot that have arrived; when the last one is durable, `RaftGroup.snapshotInstalled` says so.
-    public var snapshotPieces: [SnapshotPiece] = []
+    package var snapshotPieces: [SnapshotPiece] = []
     /// Events that the owner may want to know or show.
-    public var notices: [RaftNotice] = []
+    package var notices: [RaftNotice] = []
     /// The entries of writes and applies.
     var entries: [RaftEntry] = []
 
     /// An empty sink.
-    public init() {}
+    package init() {}
 
     /// The entries to be persisted.
-    public func entries(of write: RaftWrite) -> ArraySlice<RaftEntry> { entries[write.range] }
+    package func entries(of write: RaftWrite) -> ArraySlice<RaftEntry> { entries[write.range] }
 
     /// The entries to be applied. Entries that are not commands are included, so that no index is missing.
-    public func entries(of apply: RaftApply) -> ArraySlice<RaftEntry> { entries[apply.range] }
+    package func entries(of apply: RaftApply) -> ArraySlice<RaftEntry> { entries[apply.range] }
 
     /// Whether there is nothing to do.
-    public var isEmpty: Bool {
+    package var isEmpty: Bool {
         writes.isEmpty && messages.isEmpty && applies.isEmpty && reads.isEmpty && snapshotReads.isEmpty
             && snapshotPieces.isEmpty && notices.isEmpty
     }
 
     /// Empties it, and keeps the memory.
-    public mutating func removeAll() {
+    package mutating func removeAll() {
         writes.removeAll(keepingCapacity: true)
         messages.removeAll(keepingCapacity: true)
         applies.removeAll(keepingCapacity: true)
@@ -56,70 +56,64 @@ public struct RaftOutput: Sendable {
 /// calls `RaftGroup.persisted` with its ticket; one call with the highest ticket of a sync is enough. A ticket names
 /// exactly one write. An index would not, not even with a term: after a truncation it could mean an entry that came
 /// later.
-public struct RaftWrite: Sendable {
-    /// The group.
-    public let group: UInt64
+package struct RaftWrite: Sendable {
+    package let group: UInt64
     /// Its number, from 1, in the life of this `RaftGroup`.
-    public let ticket: UInt64
+    package let ticket: UInt64
     /// The new hard state, where it has changed.
-    public let hardState: HardState?
+    package let hardState: HardState?
     /// The entries replace whatever the stored log has from here on.
-    public let firstIndex: UInt64
+    package let firstIndex: UInt64
     let range: Range<Int>
 }
 
 /// Entries that are committed: every member applies the same ones in the same order.
-public struct RaftApply: Sendable {
-    /// The group.
-    public let group: UInt64
+package struct RaftApply: Sendable {
+    package let group: UInt64
     let range: Range<Int>
 }
 
 /// The answer to `RaftGroup.read`.
-public struct RaftRead: Hashable, Sendable {
-    /// The group.
-    public let group: UInt64
+package struct RaftRead: Hashable, Sendable {
+    package let group: UInt64
     /// The owner's number for the read.
-    public let context: UInt64
+    package let context: UInt64
     /// The state machine may be read once it has applied this index; nil when leadership was lost meanwhile.
-    public let index: UInt64?
+    package let index: UInt64?
 }
 
 /// A request for the next piece of a snapshot, for a follower that is too far behind for the log.
-public struct SnapshotRead: Hashable, Sendable {
-    /// The group.
-    public let group: UInt64
+package struct SnapshotRead: Hashable, Sendable {
+    package let group: UInt64
     /// The follower that needs it.
-    public let member: MemberID
+    package let member: MemberID
     /// The index of the snapshot, as given to `snapshotTaken` or `snapshotInstalled`: not always the newest.
-    public let index: UInt64
+    package let index: UInt64
     /// Where the piece begins.
-    public let offset: UInt64
+    package let offset: UInt64
 }
 
 /// A piece of a snapshot that has arrived.
-public struct SnapshotPiece: Sendable {
-    /// The group.
-    public let group: UInt64
+package struct SnapshotPiece: Sendable {
+    package let group: UInt64
     /// The snapshot's position and membership.
-    public let mark: SnapshotMark
+    package let mark: SnapshotMark
     /// The offset of the piece in the snapshot; a piece at 0 replaces everything that came before.
-    public let offset: UInt64
+    package let offset: UInt64
     /// Its bytes.
-    public let payload: RaftPayload
+    package let payload: RaftPayload
     /// Whether it completes the snapshot. If so, nothing is given out to be applied until `snapshotInstalled`.
-    public let isLast: Bool
+    package let isLast: Bool
 }
 
 /// Something that happened in a group.
-public struct RaftNotice: Equatable, Sendable {
-    /// The group.
-    public let group: UInt64
+package struct RaftNotice: Equatable, Sendable {
+    package let group: UInt64
     /// What happened.
-    public let kind: Kind
+    package let kind: Kind
 
     /// What can happen.
-    public enum Kind: Equatable, Sendable {
+    package enum Kind: Equatable, Sendable {
         /// The known leader has changed; nil if there is none.
         case leader(MemberID?, term: UInt64)
         /// A change of the members is committed.

@@ -1,44 +1,44 @@
 /// Times and limits of a group. Times are in nanoseconds.
-public struct RaftSettings: Sendable {
+package struct RaftSettings: Sendable {
     /// How long an election may take before the next begins, and how long a leader goes on while a majority is down.
     /// Each wait for an election is a random time between once and twice this value. It must be many times longer than
     /// a message and a sync take (Raft §5.6).
-    public var electionTimeout: UInt64 = 150_000_000
+    package var electionTimeout: UInt64 = 150_000_000
     /// The longest that this time may become, as it doubles with each failed election: on a busy machine a sync alone
     /// can take longer than `electionTimeout`.
-    public var maxElectionTimeout: UInt64 = 2_400_000_000
+    package var maxElectionTimeout: UInt64 = 2_400_000_000
     /// How long a follower waits before an election when its leader's node is known to be down: a random time between
     /// once and twice this value. It can be much shorter than `electionTimeout`, because only the other followers need
     /// time to notice the failure too. It doubles with each failed election, up to `maxElectionTimeout`. A member
     /// that was told to stand for election waits as long before it tries again.
-    public var failoverDelay: UInt64 = 10_000_000
+    package var failoverDelay: UInt64 = 10_000_000
     /// How long a leader waits for an answer before it asks again.
-    public var retryInterval: UInt64 = 50_000_000
+    package var retryInterval: UInt64 = 50_000_000
     /// How long a leader may wait before it tells followers a new commit index, if no further entries carry it; less
     /// than `retryInterval`. With 0 it tells them at once, which costs one message and one reply more per commit.
-    public var commitNoticeDelay: UInt64 = 0
+    package var commitNoticeDelay: UInt64 = 0
     /// Most appends on their way to one follower.
-    public var maxInflightAppends = 64
+    package var maxInflightAppends = 64
     /// Most bytes on their way to one follower; one append may go beyond it.
-    public var maxInflightBytes = 4 << 20
+    package var maxInflightBytes = 4 << 20
     /// Most bytes in one append; a single entry may be larger.
-    public var maxAppendBytes = 256 << 10
+    package var maxAppendBytes = 256 << 10
     /// Most entries in one append.
-    public var maxAppendEntries = 1024
+    package var maxAppendEntries = 1024
     /// Most bytes a leader takes in that are not committed yet; the last entry may go beyond it.
-    public var maxUncommittedBytes = 64 << 20
+    package var maxUncommittedBytes = 64 << 20
     /// Most reads that wait for a majority to confirm the leader.
-    public var maxPendingReads = 1 << 16
+    package var maxPendingReads = 1 << 16
     /// Most entries that one flush gives out to be applied, so that catching up does not hold the owner's loop.
-    public var maxApplyEntries = 1024
+    package var maxApplyEntries = 1024
     /// Most entries that a leader keeps behind a snapshot that is being sent to a follower, although the owner does not
     /// need them any more.
-    public var maxTransferEntries: UInt64 = 1 << 16
+    package var maxTransferEntries: UInt64 = 1 << 16
     /// How long a leader keeps old entries, although its owner needs the memory, for a follower that gets no further: a
     /// busy disk can take seconds for a sync.
-    public var maxStandstill: UInt64 = 10_000_000_000
+    package var maxStandstill: UInt64 = 10_000_000_000
     /// By how many entries a learner may be behind when it is made a voter (thesis §4.2.1).
-    public var maxPromotionLag: UInt64 = 64
+    package var maxPromotionLag: UInt64 = 64
 
     /// Whether the values fit together: a leader asks again before it steps down, and no limit is 0.
     var isSensible: Bool {
@@ -50,5 +50,5 @@ public struct RaftSettings: Sendable {
     }
 
     /// The defaults, for nodes on one machine or in one room.
-    public init() {}
+    package init() {}
 }

@@ -1,18 +1,16 @@
 /// A message between members of a group.
-public struct RaftMessage: Equatable, Sendable {
-    /// The group.
-    public var group: UInt64
+package struct RaftMessage: Equatable, Sendable {
+    package var group: UInt64
     /// The sender.
-    public var from: MemberID
+    package var from: MemberID
     /// The receiver.
-    public var to: MemberID
+    package var to: MemberID
     /// The sender's term. Of a pre-vote it is the term before the one that is asked for.
-    public var term: UInt64
+    package var term: UInt64
     /// The content.
-    public var body: Body
+    package var body: Body
 
-    /// Makes a message.
-    public init(group: UInt64, from: MemberID, to: MemberID, term: UInt64, body: Body) {
+    package init(group: UInt64, from: MemberID, to: MemberID, term: UInt64, body: Body) {
         self.group = group
         self.from = from
         self.to = to
@@ -21,7 +19,7 @@ public struct RaftMessage: Equatable, Sendable {
     }
 
     /// The kinds of messages.
-    public enum Body: Equatable, Sendable {
+    package enum Body: Equatable, Sendable {
         /// A leader's entries, its commit index, or only its presence (Raft §5.3).
         case append(Append)
         /// A member has the entries of an append.
@@ -44,89 +42,89 @@ public struct RaftMessage: Equatable, Sendable {
 }
 
 /// Entries of a leader, and the position that they follow.
-public struct Append: Equatable, Sendable {
+package struct Append: Equatable, Sendable {
     /// The entry that comes before them.
-    public var previous: LogPosition
+    package var previous: LogPosition
     /// The leader's commit index.
-    public var commit: UInt64
+    package var commit: UInt64
     /// The leader's latest round of confirming that it still leads (Raft §8, thesis §6.4).
-    public var round: UInt64
+    package var round: UInt64
     /// The entries; none if only the other fields are new.
-    public var entries: [RaftEntry]
+    package var entries: [RaftEntry]
 }
 
 /// A member's answer to entries that fitted.
-public struct AppendReply: Equatable, Sendable {
+package struct AppendReply: Equatable, Sendable {
     /// Up to here the log is durable and equals the leader's: commits are counted by this.
-    public var match: UInt64
+    package var match: UInt64
     /// Up to here the log equals the leader's, but may not be durable yet: these entries need not be sent again.
-    public var received: UInt64
+    package var received: UInt64
     /// The commit index the member knows.
-    public var commit: UInt64
+    package var commit: UInt64
     /// The latest round it has heard of.
-    public var round: UInt64
+    package var round: UInt64
 }
 
 /// A member's answer to entries that did not fit: where its log may agree with the leader's.
-public struct AppendRefusal: Equatable, Sendable {
+package struct AppendRefusal: Equatable, Sendable {
     /// The index before the refused entries.
-    public var previousIndex: UInt64
+    package var previousIndex: UInt64
     /// The member's last entry before `previousIndex` whose term is not above the expected one.
-    public var hint: LogPosition
+    package var hint: LogPosition
     /// The latest round the member has heard of.
-    public var round: UInt64
+    package var round: UInt64
 }
 
 /// A candidate's request.
-public struct VoteRequest: Equatable, Sendable {
+package struct VoteRequest: Equatable, Sendable {
     /// Only asks what the answer would be; the term asked for is the message's plus one.
-    public var isPreVote: Bool
+    package var isPreVote: Bool
     /// The leader itself asked for this election, so that hearing from it is no reason to refuse (thesis §4.2.3).
-    public var isTransfer: Bool
+    package var isTransfer: Bool
     /// The candidate's last entry.
-    public var last: LogPosition
+    package var last: LogPosition
 }
 
 /// An answer to a candidate.
-public struct VoteReply: Equatable, Sendable {
+package struct VoteReply: Equatable, Sendable {
     /// Whether a pre-vote was asked for.
-    public var isPreVote: Bool
+    package var isPreVote: Bool
     /// The term that was asked for.
-    public var candidacy: UInt64
+    package var candidacy: UInt64
     /// Whether the vote is given.
-    public var isGranted: Bool
+    package var isGranted: Bool
 }
 
 /// A member's state, from which the receiver can tell that it is behind or no longer leads.
 ///
 /// When a node comes back, each group sends one status to its members there; the owner may put many into one frame.
-public struct GroupStatus: Equatable, Sendable {
+package struct GroupStatus: Equatable, Sendable {
     /// The leader the member follows, itself when it leads; nil when it knows none that is alive.
-    public var leader: MemberID?
+    package var leader: MemberID?
     /// Its last entry.
-    public var last: LogPosition
+    package var last: LogPosition
     /// Its commit index.
-    public var commit: UInt64
+    package var commit: UInt64
 }
 
 /// A piece of a snapshot.
-public struct SnapshotChunk: Equatable, Sendable {
+package struct SnapshotChunk: Equatable, Sendable {
     /// The snapshot's position and membership.
-    public var mark: SnapshotMark
+    package var mark: SnapshotMark
     /// Where in the snapshot the bytes belong.
-    public var offset: UInt64
+    package var offset: UInt64
     /// The bytes; the owner may refer to them instead, as in an entry.
-    public var payload: RaftPayload
+    package var payload: RaftPayload
     /// Whether it is the last piece.
-    public var isLast: Bool
+    package var isLast: Bool
 }
 
 /// How much of a snapshot has arrived.
-public struct SnapshotReply: Equatable, Sendable {
+package struct SnapshotReply: Equatable, Sendable {
     /// The index of the snapshot.
-    public var index: UInt64
+    package var index: UInt64
     /// The offset that is wanted next.
-    public var nextOffset: UInt64
+    package var nextOffset: UInt64
     /// Whether all of it is here and being installed.
-    public var isComplete: Bool
+    package var isComplete: Bool
 }

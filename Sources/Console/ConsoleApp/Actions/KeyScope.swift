@@ -1,16 +1,14 @@
 /// Where an action applies. A key may mean something else in another place.
 enum KeyScope: Hashable, Sendable {
-    /// A panel.
     case panel(PanelID)
     /// One object of a panel's list.
     case detail(PanelID)
 
     /// Every place, in the order of the panels.
-    static let all = PanelID.all.flatMap { panel -> [KeyScope] in
+    static let all = PanelID.allCases.flatMap { panel -> [KeyScope] in
         panel.listing == nil ? [.panel(panel)] : [.panel(panel), .detail(panel)]
     }
 
-    /// Whether it is a list.
     var isList: Bool { if case .panel(let panel) = self { panel.listing != nil } else { false } }
 
     /// Whether it is one object.
@@ -34,7 +32,7 @@ enum KeyScope: Hashable, Sendable {
         uniqueKeysWithValues: all.map { place in
             (
                 place,
-                PanelID.all.map(Action.show) + Action.navigation.filter(place.isInScope) + place.panelActions
+                PanelID.allCases.map(Action.show) + Action.navigation.filter(place.isInScope) + place.panelActions
                     + Action.console.filter(place.isInScope)
             )
         })

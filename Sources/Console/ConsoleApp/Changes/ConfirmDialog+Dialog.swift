@@ -1,13 +1,9 @@
-import WarrenManagementModel
-import WarrenMonitor
-import WarrenTerminal
-
-extension ConfirmDialog: Dialog {
-    var hints: [KeyHint] {
+extension ConfirmDialog: ConsoleDialog {
+    package var hints: [KeyHint] {
         [("esc", "cancel"), ("tab", "next"), ("enter", "choose")] + (takesYes ? [("y", "confirm")] : [])
     }
-    var resources: Set<Resource> { mutation.resources }
-    var preparesChange: Bool { true }
+    package var resources: Set<Resource> { mutation.resources }
+    package var preparesChange: Bool { true }
 
     func handle(_ key: Key, _ state: inout ConsoleState) -> [Effect] {
         var next = self

@@ -1,7 +1,4 @@
-import WarrenDiagnosis
 import WarrenDrillModel
-import WarrenManagementModel
-import WarrenMonitor
 
 /// Without a majority RabbitMQ reports a change as failed, and carries it out when the nodes return. So the console
 /// does not send it.

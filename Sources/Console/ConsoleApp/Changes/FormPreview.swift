@@ -1,20 +1,8 @@
-import WarrenManagementModel
-import WarrenTerminal
-
 /// What the change of the open form would do, read from the broker while the user fills the form in.
 struct FormPreview: Sendable {
     let mutation: Mutation
     let ticket: Ticket
     var lookup = ConfirmDialog.Lookup.pending
-}
-
-extension Mutation {
-    /// The same change for a form that shows what it will do. If that was not shown in time, it asks about any warning.
-    var withPreview: Mutation {
-        var mutation = self
-        (mutation.hasPreview, mutation.asksOnSideEffects) = (true, true)
-        return mutation
-    }
 }
 
 extension Form {

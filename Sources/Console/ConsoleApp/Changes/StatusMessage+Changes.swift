@@ -1,11 +1,12 @@
 import WarrenChanges
-import WarrenManagementModel
 import WarrenMessagesModel
 
 extension StatusMessage {
     /// Moves were killed before they ended.
     static func interrupted(_ moves: [ActionRecord]) -> StatusMessage {
-        StatusMessage(outcome: .failed, text: moves.map(\.interruption).joined(separator: "; "))
+        StatusMessage(
+            outcome: .failed,
+            text: moves.map { $0.interruption { TextWidth.cutMiddle($0, 40) } }.joined(separator: "; "))
     }
 
     /// A change is under way.
@@ -40,5 +41,13 @@ extension StatusMessage {
         case .failure(let error):
             return StatusMessage(outcome: .failed, text: "\(what): \(error.message)")
         }
+    }
+}
+
+extension MoveTally {
+    /// A move of no message, or of fewer than were meant, is a warning.
+    var outcome: StatusMessage.Outcome {
+        if problem != nil || unsure > 0 { return .failed }
+        return isComplete && atRisk.isEmpty && (moved > 0 || isEstimate) ? .accepted : .warning
     }
 }

@@ -1,5 +1,4 @@
-import WarrenManagementModel
-import WarrenMonitor
+import WarrenChanges
 
 /// A change that was sent and not answered. RabbitMQ carries such a change out when its majority returns, however late,
 /// so the console shows it until the broker's state tells the result.
@@ -28,7 +27,7 @@ extension ConsoleState {
     /// The line that every panel shows while a result is unknown.
     var unknownResultLine: String? {
         guard let first = unknownResults.first else { return nil }
-        let more = unknownResults.count > 1 ? " (and \(Figures.exact(unknownResults.count - 1)) more)" : ""
+        let more = unknownResults.count > 1 ? " (and \((unknownResults.count - 1).grouped) more)" : ""
         return "Result unknown for \(Figures.age(now - first.since)): \(first.title)\(more). It may still happen."
     }
 

@@ -1,8 +1,6 @@
-import WarrenDiagnosis
-import WarrenManagementModel
-import WarrenMonitor
+import WarrenConfig
 import WarrenRecording
-import WarrenTerminal
+import WarrenReports
 
 extension Header {
     /// What a narrow screen leaves out or shortens.
@@ -51,7 +49,7 @@ extension Header {
         let address =
             brevity.contains(.details) ? String(monitor.endpoint.split(separator: "://").last ?? "") : monitor.endpoint
         // The broker in this process has no address worth the room, so the product is its name.
-        let ownName = state.isEmbedded && context == nil && brevity.contains(.details) ? broker?.title : nil
+        let ownName = state.isEmbedded && context == nil && brevity.contains(.details) ? broker?.productTitle : nil
         var pieces = [Piece(text: context?.name ?? ownName ?? address, role: .title)]
         if let context, let color = context.color {
             pieces = [Piece(text: " \(context.name) ", role: color.role, isBadge: true)]
@@ -69,7 +67,7 @@ extension Header {
                 brevity.contains(.product) ? "mixed releases" : "RabbitMQ " + monitor.releases.joined(separator: " + ")
             pieces.append(Piece(text: text, role: .warning))
         } else if let broker, ownName == nil, !brevity.contains(.product) {
-            pieces.append(Piece(text: broker.title, role: .dim))
+            pieces.append(Piece(text: broker.productTitle, role: .dim))
         }
         if let user = broker?.user, !brevity.contains(.user) { pieces.append(Piece(text: user.name, role: .dim)) }
         pieces.append(Piece(text: "vhost:\(state.pageRequest.vhost ?? "all")", role: .text))
@@ -124,7 +122,7 @@ extension Header {
         let (age, isStale) = state.dataAge
         let old = age.map { " " + Figures.age($0) } ?? ""
         if let playback = state.playback {
-            let time = state.clock(state.monitor.wallClock + playback.position / .seconds(1))
+            let time = state.clock.time(state.monitor.wallClock + playback.position / .seconds(1))
             return Piece(
                 text: time + (playback.isPlaying ? " ×\(playback.speed)" : " paused"), role: .badge, isBadge: true)
         }
@@ -151,19 +149,7 @@ extension Header {
     }
 }
 
-extension EndpointCapabilities {
-    /// The product and its version: "RabbitMQ 4.3.6".
-    var title: String { version.isEmpty ? product.name : "\(product.name) \(version)" }
-}
-
 extension ConsoleState {
-    /// The address at which clients reach the broker in this process; nil for a remote broker.
-    var ownAMQPAddress: String? {
-        guard isEmbedded, let address = settings.amqpAddress(monitor.endpoint, monitor.overview.value) else {
-            return nil
-        }
-        return address.contains("://") ? address : "amqp://" + address
-    }
 
     /// The problem of a node in few words: "memory rabbit@mq-1".
     fileprivate func brief(_ problem: Problem) -> String {
@@ -185,7 +171,7 @@ extension ConsoleState {
     }
 
     /// The problem of the endpoint or of the panel's data, as text; `nil` if there is none.
-    var problem: String? {
+    package var problem: String? {
         // Each line of the list of contexts has its own problem and age.
         if panel == .contexts { return nil }
         if let note = heldListsNote { return panel == .events ? nil : note }
@@ -203,7 +189,7 @@ extension ConsoleState {
     }
 
     /// Whether numbers are dimmed, because they are old or no endpoint answers.
-    var showsOldFigures: Bool {
+    package var showsOldFigures: Bool {
         if panel == .contexts { return false }
         return switch monitor.status {
         case .live, .stale: dataAge.isStale

@@ -1,5 +1,3 @@
-import WarrenTerminal
-
 /// A tab in the second line: a key and a title.
 struct Tab {
     /// What a click on it does.
@@ -24,12 +22,12 @@ struct Tab {
     /// Titles are never shortened. The least needed tabs are left out, but never the open one or the last one.
     static func all(_ state: ConsoleState, width: Int) -> [Tab] {
         let (open, hidden) = (state.panel, state.hiddenPanels)
-        var tabs = PanelID.all.filter { $0.key != nil && !hidden.contains($0) }.map {
+        var tabs = PanelID.allCases.filter { $0.key != nil && !hidden.contains($0) }.map {
             Tab(.show($0), $0.type.title.tab, isOpen: $0 == open, state)
         }
         tabs.append(Tab(.panels, open.key == nil ? open.type.title.tab : "More", isOpen: open.key == nil, state))
         let leastNeeded: [PanelID] = [.consumers, .policies, .channels, .connections]
-        for panel in leastNeeded + PanelID.all.reversed()
+        for panel in leastNeeded + PanelID.allCases.reversed()
         where panel != open && tabs.reduce(0, { $0 + 1 + $1.columns.count }) > width {
             tabs.removeAll { $0.action.name == panel.name }
         }

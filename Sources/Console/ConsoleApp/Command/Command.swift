@@ -1,5 +1,3 @@
-import WarrenManagementModel
-
 /// A command that was typed after `:`.
 enum Command: Hashable, Sendable {
     /// An action, by its name.

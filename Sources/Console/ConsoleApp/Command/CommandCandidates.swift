@@ -1,5 +1,3 @@
-import WarrenManagementModel
-
 /// The names an argument can be completed from. Endpoints are not included: to unlock one, the user must type its name.
 struct CommandCandidates: CommandCompleting {
     var vhosts: [String] = []

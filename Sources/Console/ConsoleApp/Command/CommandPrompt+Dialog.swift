@@ -1,8 +1,6 @@
-import WarrenTerminal
-
 /// The command line covers the footer, and its possible completions stand above it.
-extension CommandPrompt: Dialog {
-    var hints: [KeyHint] { [] }
+extension CommandPrompt: ConsoleDialog {
+    package var hints: [KeyHint] { [] }
 
     func handle(_ key: Key, _ state: inout ConsoleState) -> [Effect] {
         var next = self

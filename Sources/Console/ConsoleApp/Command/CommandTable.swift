@@ -1,8 +1,5 @@
-import WarrenManagementModel
-
 /// All commands: the actions by their names, and the commands that need an argument.
 enum CommandTable {
-    /// The argument of a command.
     enum Argument: Hashable, Sendable {
         case vhost, context, theme, seconds, endpoint, onOff, fault, time
         /// The name of an object that is listed in one of these panels.
@@ -28,7 +25,6 @@ enum CommandTable {
         }
     }
 
-    /// One command.
     struct Entry: Hashable, Sendable {
         /// The name as it is typed.
         var name: String

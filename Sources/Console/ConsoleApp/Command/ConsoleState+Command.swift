@@ -1,7 +1,4 @@
-import WarrenDiagnosis
-import WarrenManagementModel
-import WarrenMonitor
-import WarrenTerminal
+import WarrenConfig
 
 extension ConsoleState {
     /// The names from which commands can be completed.
@@ -9,7 +6,7 @@ extension ConsoleState {
         CommandCandidates(
             vhosts: vhosts, contexts: settings.contexts.map(\.name),
             themes: settings.themes.themes.map(\.name), nodes: monitor.cluster.nodes.map(\.name),
-            objects: Dictionary(uniqueKeysWithValues: PanelID.all.map { ($0, objects(in: $0).map(\.id.name)) }),
+            objects: Dictionary(uniqueKeysWithValues: PanelID.allCases.map { ($0, objects(in: $0).map(\.id.name)) }),
             hidden: hiddenPanels.map(\.name))
     }
 

@@ -1,7 +1,3 @@
-import WarrenDiagnosis
-import WarrenManagementModel
-import WarrenMonitor
-
 /// Objects as commands name them: `:purge orders.eu`.
 extension ConsoleState {
     /// The loaded objects of a panel.

@@ -1,5 +1,3 @@
-import WarrenManagementModel
-
 /// Faults as they are typed: "crash warren2", "cut warren1 warren2".
 extension Fault {
     /// The verbs that take two nodes.

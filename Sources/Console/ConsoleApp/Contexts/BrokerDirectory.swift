@@ -1,6 +1,4 @@
 package import WarrenConfig
-package import WarrenManagementModel
-import WarrenMonitor
 
 /// The brokers that a console can switch to, by the names of their contexts. A broker is opened at its first use, which
 /// may run a password command, and is kept from then on.
@@ -80,23 +78,4 @@ package actor BrokerDirectory {
     private func forgetLogin(_ name: String) {
         if !accepted.contains(name) { brokers[name] = nil }
     }
-}
-
-extension EndpointError {
-    /// What has not begun if the tunnel of a context cannot be opened.
-    static let tunnel = "the tunnel"
-    /// A context names a user and no source of the password.
-    static let passwordMissing = notBegun(
-        "the login", reason: "no password is saved; Warren asks for it when you open the context")
-
-    /// Whether password or token could not be read, or the broker refuses them.
-    fileprivate var isAboutLogin: Bool {
-        switch self {
-        case .notBegun, .unauthorized: true
-        default: false
-        }
-    }
-
-    /// Why a context cannot be used, as text.
-    var contextWords: String { if case .notBegun(_, let reason) = self { reason } else { message } }
 }

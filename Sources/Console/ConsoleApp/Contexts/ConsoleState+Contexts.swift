@@ -1,12 +1,9 @@
+import WarrenChanges
 import WarrenConfig
 import WarrenDrillModel
-import WarrenManagementModel
-import WarrenMonitor
-import WarrenTerminal
 
 /// What the state on the screen must know of the other open brokers. Each of those has a state of its own.
 struct OtherBrokers: Hashable, Sendable {
-    /// The names of their contexts.
     var names: Set<String> = []
     /// Whether one of them runs in this process.
     var hasEmbedded = false
@@ -38,8 +35,6 @@ struct ContextOpening: Hashable, Sendable {
 
 /// Switching to another broker. A state belongs to one broker for ever: the runner shows another state.
 extension ConsoleState {
-    /// The name of this state's broker.
-    var contextName: String { settings.context?.name ?? monitor.endpoint }
 
     /// Switches to a context: at once if it is open, otherwise after it has answered.
     mutating func switchContext(to name: String, login: Login? = nil) -> [Effect] {
@@ -116,7 +111,7 @@ extension ConsoleState {
         sentForm?.isAwaited = false
         others = OtherBrokers()
         bell = nil
-        return activities.filter(\.stopsOnSwitch).flatMap { $0.stop(&self) }
+        return activities.filter(\.stopsOnSwitch).flatMap { apply($0.stop) }
             + (panel == .contexts ? show(panelBeforeContexts) : [])
     }
 

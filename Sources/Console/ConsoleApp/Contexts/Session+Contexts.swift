@@ -1,8 +1,5 @@
 import WarrenChanges
 import WarrenConfig
-import WarrenManagementModel
-import WarrenMonitor
-import WarrenTerminal
 
 extension ConsoleEvent {
     init(_ event: Tunnel.Event) {

@@ -1,8 +1,5 @@
-import WarrenManagementModel
-import WarrenTerminal
-
 /// A menu of actions with their keys, for users who do not know the keys yet.
-struct ActionMenu: Dialog {
+struct ActionMenu: ConsoleDialog {
     let title: String
     let actions: [Action]
     var cursor = 0
@@ -25,7 +22,7 @@ struct ActionMenu: Dialog {
     /// The panels that this broker has, those without a tab first.
     static func panels(_ state: ConsoleState) -> ActionMenu {
         let hidden = state.hiddenPanels
-        let shown = PanelID.all.filter { !hidden.contains($0) }
+        let shown = PanelID.allCases.filter { !hidden.contains($0) }
         let panels = shown.filter { $0.key == nil } + shown.filter { $0.key != nil }
         let cursor = state.panel.key == nil ? panels.firstIndex(of: state.panel) : nil
         return ActionMenu(title: "Panels", actions: panels.map(Action.show), cursor: cursor ?? 0)
@@ -54,7 +51,7 @@ struct ActionMenu: Dialog {
         let keys = actions.map { action in
             let key = state.keyName(of: action)
             // The key of a tab does not say which panel it opens.
-            let isTab = PanelID.all.contains { $0.name == action.name } && !key.hasPrefix(":")
+            let isTab = PanelID.allCases.contains { $0.name == action.name } && !key.hasPrefix(":")
             return isTab ? "\(key) \(action.name)" : key
         }
         let width = keys.map(TextWidth.of).max() ?? 0

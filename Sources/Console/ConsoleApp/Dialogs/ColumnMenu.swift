@@ -1,7 +1,7 @@
-import WarrenTerminal
+import WarrenChanges
 
 /// Lets the user choose and order the columns of the open list. Each change applies at once.
-struct ColumnMenu: Dialog {
+struct ColumnMenu: ConsoleDialog {
     /// The indices of all columns, in the order of the menu.
     private var order: [Int]
     private var shown: Set<Int>

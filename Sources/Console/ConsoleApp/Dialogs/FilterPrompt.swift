@@ -1,7 +1,5 @@
-import WarrenTerminal
-
 /// The filter of the open list while it is typed, in the list's border.
-struct FilterPrompt: Dialog {
+struct FilterPrompt: ConsoleDialog {
     var field: TextField
 
     let hints: [KeyHint] = [
@@ -38,5 +36,5 @@ struct FilterPrompt: Dialog {
 
 extension ConsoleState {
     /// The filter that is being typed; nil if none is.
-    var typedFilter: TextField? { (dialog as? FilterPrompt)?.field }
+    package var typedFilter: TextField? { (dialog as? FilterPrompt)?.field }
 }

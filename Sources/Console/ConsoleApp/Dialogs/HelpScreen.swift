@@ -1,9 +1,5 @@
-import WarrenManagementModel
-import WarrenTerminal
-
 /// The help: the keys of this place first, then the common ones, and what the columns mean. `/` searches it.
-struct HelpScreen: Dialog {
-    /// A line of the help.
+struct HelpScreen: ConsoleDialog {
     enum Line: Hashable {
         case head(String)
         case item(keys: String, text: String, isBarred: Bool)

@@ -1,7 +1,5 @@
-import WarrenTerminal
-
 /// The question before quitting or suspending a console whose broker runs in this process.
-struct LeaveQuestion: Dialog {
+struct LeaveQuestion: ConsoleDialog {
     enum Way: Hashable, Sendable { case quit, suspend }
 
     let way: Way

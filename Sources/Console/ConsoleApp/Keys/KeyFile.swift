@@ -1,5 +1,4 @@
 package import WarrenConfig
-import WarrenTerminal
 import Yams
 
 /// Reads the user's keys from YAML: the name of an action, and its key or keys, which replace the standard ones. An
@@ -108,7 +107,6 @@ struct KeyFile {
     }
 }
 
-/// All errors in a key file.
 package struct KeyFileErrors: Error, Hashable, Sendable, CustomStringConvertible {
     /// In the order of the file's lines; never empty.
     package var errors: [FileError]

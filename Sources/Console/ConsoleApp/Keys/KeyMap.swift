@@ -1,6 +1,5 @@
 import Foundation
 import WarrenConfig
-import WarrenTerminal
 
 /// The keys of the actions: the user's own, or else the standard ones.
 package struct KeyMap: Sendable {
@@ -9,7 +8,6 @@ package struct KeyMap: Sendable {
 
     package static let standard = KeyMap(bindings: [:])
 
-    /// The keys of an action.
     func keys(of action: Action) -> [Key] { bindings[action] ?? action.defaultKeys }
 
     /// The first of some actions that has a key.
@@ -39,7 +37,11 @@ package struct KeyMap: Sendable {
 
 extension ConsoleState {
     /// The shortest name of an action's first key, or else its command.
-    func keyName(of action: Action) -> String { settings.keys.keys(of: action).first?.shortName ?? ":\(action.name)" }
+    package func keyName(of action: Action) -> String {
+        settings.keys.keys(of: action).first?.shortName ?? ":\(action.name)"
+    }
+
+    package func keyName(opening panel: PanelID) -> String { keyName(of: .show(panel)) }
 
     /// What a key does here.
     func action(for key: Key) -> Action? { settings.keys.action(for: key, among: keyScope.actions) }

@@ -1,8 +1,6 @@
 package import WarrenConfig
 package import WarrenDrillModel
-import WarrenManagementModel
 package import WarrenMessagesModel
-package import WarrenMonitor
 
 /// Everything that belongs to one broker: how the console reaches it, and what the console may do there.
 package struct ConsoleBroker: Sendable {

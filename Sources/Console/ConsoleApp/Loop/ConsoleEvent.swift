@@ -1,9 +1,6 @@
 import WarrenChanges
 import WarrenDrillModel
-import WarrenManagementModel
 import WarrenMessagesModel
-import WarrenMonitor
-import WarrenTerminal
 
 /// Something that happened to the console.
 indirect enum ConsoleEvent: Sendable {
@@ -19,7 +16,6 @@ indirect enum ConsoleEvent: Sendable {
     case suspendAsked
     /// The terminal has this size now.
     case resize(Size)
-    /// The monitor has a new state.
     case monitor(MonitorState)
     /// The object of a change was read again, for the confirmation.
     case reread(Ticket, Result<BlastRadius, EndpointError>)
@@ -29,8 +25,8 @@ indirect enum ConsoleEvent: Sendable {
     case performed(Mutation, Result<MutationResult, EndpointError>)
     /// The broker shows a change whose result was unknown, or does not; nil if it cannot tell.
     case verified(Mutation, isDone: Bool?)
-    /// A ``Request`` or a running change has news for its panel, which this function stores.
-    case news(@Sendable (inout ConsoleState) -> Void)
+    /// A request or a running change has news for its panel.
+    case news([PanelEffect])
     /// Moves of earlier consoles were killed before they ended.
     case interrupted([ActionRecord])
     /// An action that does not change the broker has succeeded.

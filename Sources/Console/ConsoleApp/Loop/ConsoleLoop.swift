@@ -1,9 +1,7 @@
 import Foundation
+import WarrenChanges
 import WarrenConfig
-import WarrenManagementModel
 import WarrenMessagesModel
-import WarrenMonitor
-import WarrenTerminal
 
 /// One run of the console: waits for input and answers, passes them to the states, and draws one of these.
 ///

@@ -1,6 +1,5 @@
 package import WarrenChanges
 package import WarrenDrillModel
-import WarrenManagementModel
 package import WarrenRecording
 
 /// What the console's runner needs besides its brokers.

@@ -2,10 +2,8 @@ import Foundation
 import WarrenChanges
 import WarrenConfig
 import WarrenDrillModel
-import WarrenManagementModel
-import WarrenMonitor
+import WarrenMessagesModel
 import WarrenRecording
-package import WarrenTerminal
 
 /// Runs the console on a terminal: the only part with side effects.
 ///
@@ -21,7 +19,6 @@ package import WarrenTerminal
 /// let end = try runner.run()
 /// ```
 package struct ConsoleRunner {
-    /// How a console ended.
     package enum End: Hashable, Sendable {
         /// The user quit.
         case quit
@@ -164,8 +161,9 @@ struct Session {
     private var services: BrokerServices {
         BrokerServices(
             endpoint: client.endpoint, monitor: client, probe: broker.probe, mover: broker.mover,
-            otherBrokers: otherBrokers, directory: directory, drills: (broker.drills, scratchDrills), workers: workers,
-            post: mailbox.post(_:))
+            otherBrokers: otherBrokers, watchContext: directory.watch, drills: (broker.drills, scratchDrills),
+            workers: workers,
+            post: { [mailbox] in mailbox.post(.news($0)) })
     }
 
     private func reread(_ mutation: Mutation, _ ticket: Ticket) {
@@ -184,15 +182,16 @@ struct Session {
             return nil
         }
         return Task {
+            var record = ActionRecord(mutation, endpoint: endpoint.address, time: Date())
             do {
-                try log.append(ActionRecord(mutation, endpoint: endpoint.address, time: Date()))
+                try log.append(record)
             } catch {
                 let reason = "it could not be logged: \(error.systemReason)"
                 mailbox.post(.performed(mutation, .failure(.notBegun("the change", reason: reason))))
                 return
             }
             let result = await mutation.run(context)
-            let record = ActionRecord(mutation, endpoint: endpoint.address, time: Date(), result: result)
+            record.end(with: result, at: Date())
             do {
                 try log.append(record)
                 mailbox.post(.performed(mutation, result))

@@ -1,20 +1,19 @@
-import WarrenManagementModel
-package import WarrenMonitor
+import WarrenChanges
 import WarrenRecording
-package import WarrenTerminal
+package import WarrenReports
 
 /// The whole state of the console at one moment. A pure value: ``update(_:at:)`` changes it, ``render(_:)`` draws it.
-package struct ConsoleState: Sendable {
+package struct ConsoleState: PanelContext {
     /// What it was started with, and the contexts that were added since.
     @Indirect var settings: ConsoleSettings
     /// What the monitor knows.
-    @Indirect var monitor: MonitorState
+    @Indirect package var monitor: MonitorState
     /// The monitor's time.
     package internal(set) var now: Duration = .zero
     /// The terminal's size.
     package internal(set) var size: Size { didSet { panelSize = ChromeLayout(size).panel.size } }
     /// The size of the open panel's area.
-    var panelSize: Size
+    package var panelSize: Size
     /// The panel that is open.
     package internal(set) var panel: PanelID
     /// The colours in use.
@@ -27,27 +26,25 @@ package struct ConsoleState: Sendable {
     package var glyphs = GlyphSet.braille
 
     /// Whether this is a snapshot to print, without keys and selection.
-    var isSnapshot = false
+    package var isSnapshot = false
     /// Decides whether changes are allowed.
-    @Indirect var writeGuard: WriteGuard
+    @Indirect package var writeGuard: WriteGuard
     /// The page of queues to ask for. Its vhost is that of every list.
-    var pageRequest: QueuePageRequest
+    package var pageRequest: QueuePageRequest
     private var lists: [PanelID: ObjectList] = [:]
     /// The own state of each panel that has one.
-    private var panels: [PanelID: any Panel] = [:]
-    var dialog: (any Dialog)? { didSet { if dialog == nil { dialogPage = 0 } } }
+    private var panels: [ObjectIdentifier: any Panel] = [:]
+    package var dialog: (any Dialog)? { didSet { if dialog == nil { dialogPage = 0 } } }
     /// Which part of a long question is shown.
     var dialogPage = 0
     @Indirect var formPreview: FormPreview?
     /// When the user last pressed a key, clicked, or came back from the editor.
-    var inputAt: Duration = .zero
-    /// The bodies that were published last, the newest first.
-    var publishedBodies: [String] = []
+    package var inputAt: Duration = .zero
     /// The last form whose change was not accepted yet.
     @Indirect var sentForm: SentForm?
     /// When ctrl-c was pressed; nil if another key followed.
     var interruptedAt: Duration?
-    var status: StatusMessage? { didSet { statusAt = now } }
+    package var status: StatusMessage? { didSet { statusAt = now } }
     /// When the status message appeared.
     private(set) var statusAt: Duration = .zero
     /// Several changes that run one after the other.
@@ -65,7 +62,7 @@ package struct ConsoleState: Sendable {
     /// Tells of problems that appear; nil if the user is not told of them, and while another broker is on the screen.
     @Indirect var bell: Bell?
     /// The problems of the state on the screen.
-    @Indirect var problems = ShownProblems()
+    @Indirect package var problems = ShownProblems()
     /// The commands typed so far.
     var commandHistory = CommandHistory()
     /// The guided tour; nil if there is none or the user has hidden it.
@@ -98,8 +95,8 @@ package struct ConsoleState: Sendable {
         now = monitor.time
 
         updateProblems()
-        for panel in PanelID.all { updateList(of: panel) }
-        updateOverview()
+        for panel in PanelID.allCases { updateList(of: panel) }
+        afterAnswer(in: OverviewPanel.self, hasSameLists: false)
         tour = settings.hasTour ? Tour() : nil
         status =
             (settings.problems + settings.themes.problems).first.map { StatusMessage(outcome: .failed, text: "\($0)") }
@@ -110,19 +107,18 @@ package struct ConsoleState: Sendable {
     var keyScope: KeyScope { list.opened == nil ? .panel(panel) : .detail(panel) }
 
     /// The list of a panel; empty for a panel that is no list.
-    subscript(panel: PanelID) -> ObjectList {
-        get { lists[panel, default: ObjectList(panel)] }
+    package subscript(panel: PanelID) -> ObjectList {
+        get { lists[panel, default: ObjectList(panel, type: panel.list)] }
         set { lists[panel] = newValue }
     }
 
-    /// The own state of a panel.
-    subscript<Own: Panel>(type: Own.Type) -> Own {
-        get { panels[PanelID(type)] as? Own ?? Own() }
-        set { panels[PanelID(type)] = newValue }
+    package subscript<Own: Panel>(type: Own.Type) -> Own {
+        get { panels[ObjectIdentifier(type)] as? Own ?? Own() }
+        set { panels[ObjectIdentifier(type)] = newValue }
     }
 
     /// The newest state of the monitor, also while the screen shows an earlier one.
-    var liveMonitor: MonitorState { past.present ?? monitor }
+    package var liveMonitor: MonitorState { past.present ?? monitor }
 
     /// The list of the open panel.
     var list: ObjectList {
@@ -136,17 +132,29 @@ package struct ConsoleState: Sendable {
         set { self[.queues] = newValue }
     }
 
-    /// The object that actions of the open panel are about.
-    var targetObject: ObjectRef? { panel.type.target(self) }
-
-    /// The selected or open row of a list or of the overview's box that has the focus, or the subject of a problem.
-    var targetInRows: ObjectRef? { panel == .overview || panel == .diagnosis ? targetObject : list.target }
-
-    /// Whether the broker runs in this process, so that quitting ends it.
-    var isEmbedded: Bool { settings.isEmbedded || monitor.capabilities?.isEmbedded == true }
-
     mutating func nextTicket() -> Ticket {
         lastTicket += 1
         return Ticket(number: lastTicket)
+    }
+
+    package var newTicket: Ticket { Ticket(number: lastTicket + 1) }
+    package var broker: BrokerSettings { settings.broker }
+    package var clock: LocalClock { LocalClock(offset: settings.utcOffset) }
+    package var showsPast: Bool { past.shownTime != nil }
+    package var isReplay: Bool { playback != nil }
+    package var panelType: any Panel.Type { panel.type }
+    package var lastPanel: PanelID? { trail.last }
+    package var muting: Muting { muting(of: monitor) }
+
+    func muting(of monitor: MonitorState) -> Muting {
+        Muting(preferences.mutes?[brokerName], lossyQueues: settings.context?.lossyQueues ?? [], monitor)
+    }
+
+    mutating func store<Own: Panel>(_ own: Own) { self[Own.self] = own }
+
+    package func with(_ panel: some Panel) -> any PanelContext {
+        var changed = self
+        changed.store(panel)
+        return changed
     }
 }

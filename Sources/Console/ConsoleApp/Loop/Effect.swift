@@ -1,5 +1,4 @@
 import WarrenConfig
-import WarrenMonitor
 
 /// Something that the pure part of the console requests and the runner does.
 indirect enum Effect: Hashable, Sendable {
@@ -36,4 +35,12 @@ indirect enum Effect: Hashable, Sendable {
     case suspend
     /// End the console.
     case quit
+}
+
+/// A request of any type, as a part of an effect that tests can compare.
+struct AnyRequest: Hashable, Sendable {
+    let base: any Request
+
+    static func == (left: Self, right: Self) -> Bool { AnyHashable(left.base) == AnyHashable(right.base) }
+    func hash(into hasher: inout Hasher) { hasher.combine(base) }
 }

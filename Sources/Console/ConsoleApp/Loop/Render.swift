@@ -1,5 +1,3 @@
-package import WarrenTerminal
-
 extension ConsoleState {
     /// Draws this state at a size. Pure: the same state gives the same frame.
     package func render(_ size: Size) -> Frame {
@@ -13,7 +11,8 @@ extension ConsoleState {
         draw(panel, in: panelArea(on: size), &canvas)
         // Drawn after the panel, because on a low screen a long status message covers the end of the panel.
         Chrome.draw(self, &canvas)
-        dialog?.draw(self, &canvas)
+        (dialog as? any ConsoleDialog)?.draw(self, &canvas)
+        (dialog as? any PanelDialog)?.draw(self, &canvas)
         return canvas.frame
     }
 

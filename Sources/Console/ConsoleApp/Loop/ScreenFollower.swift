@@ -1,8 +1,5 @@
-import WarrenManagementModel
-import WarrenMonitor
 import WarrenPattern
 import WarrenRecording
-import WarrenTerminal
 
 /// Tells the monitor what the screen shows, so that it requests no more than that.
 struct ScreenFollower: Sendable {
@@ -24,7 +21,7 @@ struct ScreenFollower: Sendable {
         var shown = focus
         shown.filter = state.monitor.hasManyQueues ? queueFilter(state) : nil
         if state.past.shownTime == nil, state.isSelectionResting {
-            shown.rows = state.monitor.counted == nil ? [] : state.queuesOnScreen
+            shown.rows = state.monitor.counted == nil ? [] : state.queuesToRead
             shown.chart = state.monitor.capabilities?.keepsHistory == true ? state.openChart : nil
         }
         if shown != focus { commands.append(.focus(shown)) }
@@ -46,14 +43,9 @@ struct ScreenFollower: Sendable {
 }
 
 extension ConsoleState {
-    /// The queues whose rows are on the screen.
-    var queuesOnScreen: [QueueID] {
-        if panel == .queues, let opened = list.opened { return [opened.id] }
-        if panel == .overview { return OverviewPanel.queuesToRead(self) }
-        let height = panel == .queues ? listLayout.rowCount : 0
-        let top = panel == .queues ? queues.top(height: height) : 0
-        return queues.rows.dropFirst(top).prefix(height).map(\.ref.id)
-    }
+
+    /// The queues whose figures are on the screen.
+    var queuesToRead: [QueueID] { panel == .overview ? OverviewPanel.queuesToRead(self) : queuesOnScreen }
 
     /// The object whose charts are on the screen.
     fileprivate var openChart: ChartSubject? {
@@ -61,7 +53,7 @@ extension ConsoleState {
         // Small charts under a list fill from the polls: they are not worth a request for each selected row.
         let hasPreview = panel == .queues && isTall
         guard let ref = list.opened ?? (hasPreview ? list.selection : nil) else { return nil }
-        return ref.charts(monitor).first?.subject
+        return charts(of: ref).first?.subject
     }
 }
 

@@ -1,7 +1,4 @@
-import WarrenDiagnosis
-package import WarrenManagementModel
-package import WarrenMonitor
-package import WarrenTerminal
+import WarrenChanges
 
 /// The state of a broker and the text of a panel, taken once and without a terminal: what `warren snapshot` prints.
 package struct Snapshot: Sendable {

@@ -1,6 +1,5 @@
 import Foundation
 import WarrenConfig
-import WarrenTerminal
 
 /// The user's side of a console, with the effects that need no broker: terminal, clipboard and working directory.
 struct TerminalSession {
@@ -43,7 +42,7 @@ struct TerminalSession {
             do {
                 try Data(table.text.utf8).write(to: URL(filePath: name), options: .withoutOverwriting)
                 try FileManager.default.setAttributes([.posixPermissions: 0o600], ofItemAtPath: path)
-                let rows = table.rows.count == 1 ? "1 row" : "\(Figures.exact(table.rows.count)) rows"
+                let rows = table.rows.count.counting("row")
                 mailbox.post(.done("\(rows) written to \(path)"))
             } catch {
                 mailbox.post(.trouble("\(path) could not be written: \(error.systemReason)"))
@@ -89,6 +88,6 @@ struct TerminalSession {
 extension String {
     /// What to call a text that is copied.
     fileprivate var brief: String {
-        utf8.count > 255 || contains(where: \.isNewline) ? "a text of \(Figures.exact(utf8.count)) bytes" : self
+        utf8.count > 255 || contains(where: \.isNewline) ? "a text of \(utf8.count.grouped) bytes" : self
     }
 }

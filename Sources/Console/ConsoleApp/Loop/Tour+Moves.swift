@@ -1,9 +1,5 @@
-import WarrenDiagnosis
-import WarrenManagementModel
 import WarrenMessagesModel
-import WarrenMonitor
 import WarrenRecording
-import WarrenTerminal
 
 /// The way to the goal of a step, from any panel and any dialog.
 extension Tour.Step {
@@ -97,7 +93,7 @@ extension Tour.Step {
         case .restart: ref == state.monitor.deadNode.map { .node($0) }
         case .free:
             ref == .queue(Tour.stuck)
-                || state.monitor[.consumers].value?.items.first { $0.ref == ref }?.info.queue == Tour.stuck
+                || ConsumersPanel.queue(of: ref, state.monitor) == Tour.stuck
         }
     }
 

@@ -1,7 +1,5 @@
-import WarrenDiagnosis
-import WarrenManagementModel
+import WarrenChanges
 import WarrenMessagesModel
-import WarrenMonitor
 
 /// The guided tour of the demo: one line that names a goal and the next key.
 ///

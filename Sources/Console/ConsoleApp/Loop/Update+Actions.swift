@@ -1,7 +1,4 @@
 import WarrenDrillModel
-import WarrenManagementModel
-import WarrenMonitor
-import WarrenTerminal
 
 extension ConsoleState {
     /// The refresh intervals to choose from, seconds.
@@ -14,19 +11,12 @@ extension ConsoleState {
             return []
         }
         lastAction = action == .redraw ? lastAction : action.standIn(self) ?? action
-        return panel.type.perform(action, &self) ?? (action.standIn(self) ?? action).run(&self)
-    }
-
-    /// The selected or open object if it is of a kind, such as `ObjectRef.exchange`.
-    func target(as kind: (ObjectID) -> ObjectRef) -> ObjectID? {
-        targetInRows.flatMap { $0 == kind($0.id) ? $0.id : nil }
-    }
-
-    /// Runs an action on an object, and keeps its row selected. Without an object, the status message says so.
-    mutating func act<Object>(on object: Object?, _ body: (inout ConsoleState, Object) -> [Effect]) -> [Effect] {
-        guard let object else { return refuse("This action does not work on the selected row.") }
-        list.keepSelection()
-        return body(&self, object)
+        if action == .open, panel == .contexts { list.keepSelection() }
+        if let effects = perform(action, in: panel.type) { return effects }
+        guard let run = (action.standIn(self) ?? action).run else { return performCommon(action) }
+        // The row stays selected while the user works with it.
+        if action.needsSelection { list.keepSelection() }
+        return apply(run(self))
     }
 
     mutating func show(_ panel: PanelID, by step: Trail.Step = .direct) -> [Effect] {
@@ -56,13 +46,6 @@ extension ConsoleState {
             list.window.keepsRowInPlace ? "the selected row stays in place" : "the selected row moves with the others")
     }
 
-    /// The vhosts that are known.
-    var vhosts: [String] {
-        let listed = monitor.queues.value?.items.map(\.vhost) ?? []
-        let all = monitor.vhosts.value?.map(\.name) ?? listed
-        return (all + [pageRequest.vhost].compactMap { $0 }).distinctNames
-    }
-
     /// Lists the objects of a vhost, or of all vhosts. The old vhost's rows disappear and its open object is closed at
     /// once, so that no action can hit the old vhost under the name of the new one.
     mutating func pick(vhost: String?) -> [Effect] {
@@ -70,7 +53,7 @@ extension ConsoleState {
         _ = leavePast()
         pageRequest.vhost = vhost
         pageRequest.page = 1
-        for panel in PanelID.all where panel.type.isPerVhost { self[panel].opened = nil }
+        for panel in PanelID.allCases where panel.type.isPerVhost { self[panel].opened = nil }
         trail.record(.direct, from: panel, to: panel)
         monitor.forgetLists()
         updateRows()
@@ -103,7 +86,7 @@ extension ConsoleState {
             return []
         }
         status = .pending(mutation)
-        return mutation.willStart(&self) + [.perform(mutation)]
+        return apply(mutation.willStart(self)) + [.perform(mutation)]
     }
 
     mutating func nextInterval() -> Effect {
@@ -130,8 +113,8 @@ extension ConsoleState {
             return monitor.isPaused || monitor.overview.isStale
                 ? "The broker runs in this process; the data is old, so clients may be connected." : nil
         }
-        let clients = connections == 1 ? "1 connection is" : "\(Figures.exact(connections)) connections are"
-        let held = messages == 1 ? "1 message is" : "\(Figures.exact(messages)) messages are"
+        let clients = connections == 1 ? "1 connection is" : "\(connections.grouped) connections are"
+        let held = messages == 1 ? "1 message is" : "\(messages.grouped) messages are"
         return "The broker runs in this process: \(clients) open and \(held) queued."
     }
 
@@ -141,7 +124,7 @@ extension ConsoleState {
         // A process that is stopped would keep the messages from their consumers, and then lose its connection.
         if way == .suspend, feed?.isHolding == true {
             status = .note("the held messages go back first; \(keyName(of: .suspend)) then suspends")
-            return stopReading()
+            return apply(stopReading())
         }
         if way == .suspend, lossOnQuit == nil { return [.suspend] }
         if way == .quit, !isEmbedded, !others.hasEmbedded { return [.quit] }

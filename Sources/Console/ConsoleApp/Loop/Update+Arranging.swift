@@ -1,17 +1,10 @@
-import WarrenManagementModel
-import WarrenMonitor
-import WarrenTerminal
+import WarrenChanges
 
 /// Sorting and filtering a list.
 extension ConsoleState {
-    /// The places of the open list's parts. While a filter is typed, the list keeps the height of all loaded rows.
-    var listLayout: ListLayout {
-        let loaded = typedFilter == nil || list.rows.isEmpty ? nil : panel.listing?.scope(self)?.loaded
-        return ListLayout(panelSize, count: loaded ?? list.rows.count)
-    }
 
     /// The table that draws the rows of a list.
-    func table(of list: ObjectList) -> Table<ObjectRow> {
+    package func table(of list: ObjectList) -> Table<ObjectRow> {
         var table = Table(list.panel.listing?.columns ?? [], longestCells: list.longestCells)
         (table.firstColumn, table.showsAllColumns) = (list.firstColumn, showsAllColumns)
         (table.chosen, table.shorten) = (chosenColumns(of: list.panel), nodeNames.fit)
@@ -50,15 +43,27 @@ extension ConsoleState {
         let isNumber = listing.sortKeys[key].column.map { listing.columns[$0].alignsRight } ?? false
         let isDescending = wantedOrder.flatMap { $0.key == key ? !$0.isDescending : nil } ?? isNumber
         preferences.orders[panel.name] = Preferences.Order(by: listing.sortKeys[key].title, descending: isDescending)
-        return listing.arranger.setOrder(ListOrder(key: key, isDescending: isDescending), of: panel, &self)
+        return setOrder(ListOrder(key: key, isDescending: isDescending), of: panel)
     }
 
     mutating func invertSort() -> [Effect] { wantedOrder.map { sort(byKey: $0.key) } ?? [] }
+
+    mutating func setOrder(_ order: ListOrder, of panel: PanelID) -> [Effect] {
+        if let request = panel.listing?.arranger.request(orderedBy: order, self) { return requestPage(request) }
+        self[panel].order = order
+        updateList(of: panel)
+        return []
+    }
+
+    mutating func requestPage(_ request: QueuePageRequest) -> [Effect] {
+        pageRequest = request
+        return [.monitor(.list(request))]
+    }
 
     /// Applies a filter to the open list.
     mutating func setFilter(_ text: String) -> [Effect] {
         list.filter = text.allSatisfy(\.isWhitespace) ? "" : text
         updateList(of: panel)
-        return panel.listing?.arranger.filterChanged(&self) ?? []
+        return panel.listing?.arranger.requestAfterFilter(self).map { requestPage($0) } ?? []
     }
 }

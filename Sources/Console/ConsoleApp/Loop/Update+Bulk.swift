@@ -1,15 +1,5 @@
-import WarrenManagementModel
-import WarrenMonitor
-import WarrenTerminal
-
 /// Several changes at once: those of all marked rows, and the steps of an undo.
 extension ConsoleState {
-
-    /// Whether actions apply to the marked rows instead of the selected one.
-    var actsOnMarks: Bool { list.opened == nil && !list.marks.isEmpty }
-
-    /// The rows of the open list that are marked.
-    var markedRows: [ObjectRow] { list.rows.filter { list.marks.contains($0.ref) } }
 
     /// Opens the question before several changes. While others run it is refused: a second run would replace the first.
     mutating func ask(_ question: BulkDialog) {
@@ -34,17 +24,15 @@ extension ConsoleState {
     }
 
     /// Asks before the last change that can be undone is undone.
-    mutating func askUndo() -> [Effect] {
-        act(on: undoable.last) { state, undo in
-            if let refusal = undo.refusal ?? undo.steps.compactMap({ $0.refusal(state) }).first {
-                state.status = .note("undo: \(refusal)")
-            } else {
-                var steps = BulkDialog.Variant(mutations: undo.steps) { _ in undo.sentences }
-                if undo.steps.last?.job != nil { steps.read = undo.readWarnings }
-                state.ask(BulkDialog(undo.question, button: undo.button, steps, undo: undo, at: state.now))
-            }
-            return []
+    mutating func askUndo() {
+        guard let undo = undoable.last else { return }
+        list.keepSelection()
+        if let refusal = undo.refusal ?? undo.steps.compactMap({ $0.refusal(self) }).first {
+            return status = .note("undo: \(refusal)")
         }
+        var steps = BulkDialog.Variant(mutations: undo.steps) { _ in undo.sentences }
+        if undo.steps.last?.job != nil { steps.read = undo.readWarnings }
+        ask(BulkDialog(undo.question, button: undo.button, steps, undo: undo, at: now))
     }
 
     /// Begins the changes that the user has confirmed.
@@ -78,11 +66,11 @@ extension ConsoleState {
         }
         bulkRun?.sent = next
         if let status = bulkRun?.status { self.status = status }
-        return next.willStart(&self) + [.perform(next)]
+        return apply(next.willStart(self)) + [.perform(next)]
     }
 
     /// Whether several changes run and some are not sent yet, so that the run can be stopped.
-    var hasWaitingBulk: Bool { bulkRun?.waiting.isEmpty == false }
+    package var hasWaitingBulk: Bool { bulkRun?.waiting.isEmpty == false }
 
     /// Stops after the change that is in flight.
     mutating func stopBulk(because reason: String? = nil) {
@@ -99,11 +87,11 @@ extension ConsoleState {
     }
 }
 
-extension BulkDialog: Dialog {
-    var hints: [KeyHint] {
+extension BulkDialog: ConsoleDialog {
+    package var hints: [KeyHint] {
         [("esc", "cancel"), ("tab", "next"), ("enter", "choose")] + (takesYes ? [("y", "confirm")] : [])
     }
-    var preparesChange: Bool { true }
+    package var preparesChange: Bool { true }
 
     func handle(_ key: Key, _ state: inout ConsoleState) -> [Effect] {
         var next = self

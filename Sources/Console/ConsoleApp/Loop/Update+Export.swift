@@ -1,7 +1,3 @@
-import WarrenManagementModel
-import WarrenMonitor
-import WarrenTerminal
-
 /// Copying and exporting.
 extension ConsoleState {
     /// Copies the name of the selected object to the terminal's clipboard.

@@ -1,11 +1,9 @@
-import WarrenManagementModel
-import WarrenMonitor
-import WarrenTerminal
+import WarrenChanges
 
 extension ConsoleState {
     /// Opens a form. If the broker refused the form's last change after the user had closed it, the fields show that
     /// change again, with the broker's reason.
-    mutating func open(_ form: Form) -> [Effect] {
+    mutating func open(_ form: Form) {
         var form = form
         if let sent = sentForm, let reason = sent.form.refusal, form.sends(sent.mutation, with: sent.form.fields) {
             form.fields = sent.form.fields
@@ -13,7 +11,6 @@ extension ConsoleState {
             sentForm = nil
         }
         dialog = form
-        return []
     }
 
     /// Sends the change of a filled form, after a question if it has side effects.
@@ -48,8 +45,8 @@ extension ConsoleState {
     }
 }
 
-extension Form: Dialog {
-    var preparesChange: Bool { changesBroker }
+extension Form: ConsoleDialog {
+    package var preparesChange: Bool { changesBroker }
 
     func handle(_ key: Key, _ state: inout ConsoleState) -> [Effect] {
         var next = self
@@ -59,7 +56,7 @@ extension Form: Dialog {
         case .done(.change(let mutation)): return state.submit(mutation, of: next)
         case .done(.step(let step)):
             state.closeDialog()
-            return step(&state)
+            return state.apply(step(state))
         }
         return []
     }
@@ -72,4 +69,12 @@ extension Form: Dialog {
             title, (usesAMQP ? state.amqpAddressLines : []) + lines, badge: changesBroker ? state.contextBadge : nil,
             page: state.dialogPage)
     }
+}
+
+/// A form whose change was sent. The console keeps it until the broker has accepted the change.
+struct SentForm: Sendable {
+    var form: Form
+    let mutation: Mutation
+    /// Whether the user has pressed no key since. Otherwise a refusal must not take the screen.
+    var isAwaited = true
 }

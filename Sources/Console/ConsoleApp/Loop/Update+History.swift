@@ -1,11 +1,9 @@
-import WarrenManagementModel
-import WarrenMonitor
 import WarrenRecording
 
 /// Going back and forward in time.
 extension ConsoleState {
     /// The time on the screen: now, or that of an earlier state.
-    var viewedAt: Duration { playback?.position ?? past.shownTime ?? now }
+    package var viewedAt: Duration { playback?.position ?? past.shownTime ?? now }
 
     /// Stores a new state of the monitor. If an earlier state is on the screen, it stays there.
     mutating func receive(_ state: MonitorState) {
@@ -35,7 +33,7 @@ extension ConsoleState {
         let wanted = Duration(recorded: (time - monitor.wallClock) * 1_000)
         guard let first = past.moments.first?.state.time, let last = past.moments.last?.state.time else { return false }
         guard time >= monitor.wallClock, wanted >= first - .seconds(5), wanted <= last + .seconds(5) else {
-            let ends = [first, last].map { clock(monitor.wallClock + $0 / .seconds(1)) }
+            let ends = [first, last].map { clock.time(monitor.wallClock + $0 / .seconds(1)) }
             status = .note("There is data only from \(ends[0]) to \(ends[1]).")
             return false
         }

@@ -1,5 +1,3 @@
-import WarrenTerminal
-
 extension ConsoleState {
     /// Handles a key: in the open dialog, else by its action.
     mutating func press(_ key: Key) -> [Effect] {
@@ -21,7 +19,9 @@ extension ConsoleState {
         }
         // A key file may put the action that asks on `y`, and a key that is held down repeats.
         if key == "y", dialog.takesYes, let action, (action.standIn(self) ?? action) == lastAction { return [] }
-        return action == .redraw ? perform(.redraw) : dialog.handle(key, &self)
+        if action == .redraw { return perform(.redraw) }
+        if let own = dialog as? any ConsoleDialog { return own.handle(key, &self) }
+        return apply((dialog as? any PanelDialog)?.handle(key, self) ?? [])
     }
 
     /// Records a ctrl-c, and returns whether it follows another one. The second always quits.
@@ -50,5 +50,21 @@ extension ConsoleState {
         dialog.paste(takesLines ? text : String(text.prefix { !$0.isNewline }))
         self.dialog = dialog
         if !dialog.freezesRows { updateRows() }
+    }
+}
+
+extension ConsoleState {
+    /// Closes the dialog and lets the rows move again.
+    mutating func closeDialog() {
+        dialog = nil
+        updateRows()
+    }
+
+    /// Closes the dialog and runs what the user has chosen in it. The choice is about the row that the user sees
+    /// selected, so the rows move only afterwards.
+    mutating func closeDialog(running choice: (inout ConsoleState) -> [Effect]) -> [Effect] {
+        dialog = nil
+        defer { updateRows() }
+        return choice(&self)
     }
 }

@@ -1,6 +1,3 @@
-import WarrenManagementModel
-import WarrenTerminal
-
 extension ConsoleState {
     /// Handles the mouse: the wheel moves, a click selects a row, opens a tab, sorts by a column or presses a key of the
     /// footer. Dialogs ignore every other click, so that an accidental one cannot confirm anything.
@@ -23,7 +20,7 @@ extension ConsoleState {
             let tab = Tab.all(self, width: size.columns).first { $0.columns.contains(column) }
             return tab.map { perform($0.action) } ?? []
         }
-        if let effects = panel.type.click(column: column, row: row - chrome.panel.row, &self) { return effects }
+        if let effects = click(column: column, row: row - chrome.panel.row, in: panel.type) { return effects }
         guard keyScope.isList else { return [] }
         let layout = listLayout
         // The heads are line 0.

@@ -1,7 +1,3 @@
-import WarrenManagementModel
-import WarrenMonitor
-import WarrenTerminal
-
 /// Moving, opening, going back.
 extension ConsoleState {
     /// The lines of the open detail in which the keys move.
@@ -19,7 +15,10 @@ extension ConsoleState {
     private mutating func moveInList(by step: Int) -> [Effect] {
         let before = list.selection
         let isAtEnd = step > 0 ? list.cursor >= list.rows.count - 1 : list.cursor == 0
-        if abs(step) == 1, isAtEnd, let effects = panel.listing?.arranger.turnPage(step, &self) { return effects }
+        if abs(step) == 1, isAtEnd, let request = panel.listing?.arranger.request(turning: step, self) {
+            list.land(afterTurning: step)
+            return requestPage(request)
+        }
         list.move(by: step)
         if list.selection != before { selectedAt = now }
         return []
@@ -27,7 +26,7 @@ extension ConsoleState {
 
     /// Goes to the next or the previous section of a detail.
     mutating func turnPane(_ step: Int) {
-        if panel.paneStarts.count > 1 {
+        if list.paneStarts.count > 1 {
             list.turnPane(step)
         } else {
             list.detail.turn(step, in: detailLines, height: panel.list?.detailHeight(self) ?? 0)
@@ -41,7 +40,6 @@ extension ConsoleState {
 
     // MARK: Opening and going back
 
-    /// Opens what is selected.
     mutating func openSelected() -> [Effect] {
         guard keyScope.isDetail else { return targetObject.map { open($0) } ?? [] }
         guard let opens = list.detail.target(in: detailLines)?.opens else {

@@ -1,9 +1,8 @@
-import WarrenDiagnosis
-import WarrenManagementModel
+import WarrenChanges
+import WarrenConfig
 import WarrenMessagesModel
-import WarrenMonitor
 import WarrenRecording
-import WarrenTerminal
+import WarrenReports
 
 extension ConsoleState {
     /// How long the selection must rest before its detail is requested, so that moving through the list of a remote
@@ -26,7 +25,7 @@ extension ConsoleState {
         case .key(let key): effects += press(key)
         case .paste(let text): paste(text)
         case .mouse(let mouse): effects += use(mouse)
-        case .edited(.success(let body)): edited(body)
+        case .edited(.success(let body)): effects += run(MessagesPanel.self) { $0.edited(body, $1) } ?? []
         case .edited(.failure(let error)): status = StatusMessage(outcome: .failed, text: "edit: \(error.reason)")
         case .suspendAsked: effects += leave(.suspend)
         case .resize(let size):
@@ -39,7 +38,7 @@ extension ConsoleState {
         case .contextOpened(let ticket, .failure(let error)): effects += opened(ticket, failure: error)
         case .performed(let mutation, let result): effects += performed(mutation, result)
         case .verified(let mutation, let isDone): effects += verified(mutation, isDone: isDone)
-        case .news(let apply): apply(&self)
+        case .news(let news): effects += apply(news)
         case .interrupted(let moves): status = .interrupted(moves)
         case .trouble(let text): status = StatusMessage(outcome: .failed, text: text)
         case .done(let text): status = .note(text)
@@ -97,8 +96,7 @@ extension ConsoleState {
             updateList(of: .queues)
         }
         if panel != .queues { updateList(of: panel) }
-        for panel in PanelID.inBackground { panel.afterAnswer(&self) }
-        updateOverview(hasSameLists: hasSameLists)
+        for panel in PanelID.inBackground { afterAnswer(in: panel, hasSameLists: hasSameLists) }
         if let detail = openDetail { list.detail.settle(detail.lines) }
     }
 
@@ -111,8 +109,12 @@ extension ConsoleState {
         self[panel] = list
     }
 
+    mutating func updateProblems() {
+        problems = ShownProblems(muting.verdict(monitor.problems, vhost: pageRequest.vhost))
+    }
+
     /// Whether the selected object is worth a request of its own.
-    var isSelectionResting: Bool { list.opened != nil || now - selectedAt >= Self.restTime }
+    package var isSelectionResting: Bool { list.opened != nil || now - selectedAt >= Self.restTime }
 
     /// Work after every event.
     private mutating func settle() -> [Effect] {
@@ -120,7 +122,7 @@ extension ConsoleState {
         list.settleWindow(height: listLayout.rowCount)
         let state = self
         var effects = follower.follow(state).map(Effect.monitor)
-        for panel in PanelID.inBackground { effects += panel.afterEvent(&self) }
+        for panel in PanelID.inBackground { effects += afterEvent(in: panel) }
         effects += ringBell()
         effects += checkUnknownResults() + settlePreview() + settleBulkDialog()
         if var confirmation = dialog as? ConfirmDialog {
@@ -158,17 +160,17 @@ extension ConsoleState {
         log(mutation, result)
         if case .success(let made) = result { tour?.observe(mutation, made, by: lastAction, at: now) }
         if bulkRun?.sent == mutation {
-            if mutation.job != nil { mutation.didEnd(&self, result) }
+            let effects = mutation.job == nil ? [] : apply(mutation.didEnd(self, result))
             bulkRun?.record(result)
             if let done = bulkRun?.completedUndo { undoable.removeAll(where: done.settles) }
-            return nextOfBulk()
+            return effects + nextOfBulk()
         }
         status = .finished(mutation, result)
-        mutation.didEnd(&self, result)
+        let effects = apply(mutation.didEnd(self, result))
         finishForm(of: mutation, result)
-        guard case .success(let made) = result else { return [] }
+        guard case .success(let made) = result else { return effects }
         if case .moved(let tally, _) = made { conclude(mutation.ended(with: tally)) } else { conclude(mutation) }
-        return [.monitor(.refresh)]
+        return effects + [.monitor(.refresh)]
     }
 
     /// Follows a change that was made: closes what it has removed, and offers its undo.

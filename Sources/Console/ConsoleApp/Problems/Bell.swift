@@ -1,7 +1,5 @@
 import WarrenConfig
-import WarrenDiagnosis
-import WarrenManagementModel
-import WarrenMonitor
+import WarrenReports
 
 /// Decides when to tell the user of problems. When they begin and end is decided by the diagnosis.
 ///
@@ -116,7 +114,7 @@ extension ConsoleState {
         if bell.seen.revision != live.problems.revision, live.nodes.sampledAt != nil || live.nodes.error != nil {
             bell.seen.revision = live.problems.revision
             bell.observe(
-                Muting(preferences, settings, live).verdict(live.problems, vhost: pageRequest.vhost).alarms, on: nil,
+                muting(of: live).verdict(live.problems, vhost: pageRequest.vhost).alarms, on: nil,
                 at: now)
         }
         guard let since = contextList.polledSince else { return bell.forgetContexts() }

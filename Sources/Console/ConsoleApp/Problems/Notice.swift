@@ -1,6 +1,5 @@
 import WarrenConfig
-import WarrenDiagnosis
-import WarrenTerminal
+import WarrenReports
 
 /// Problems that have appeared together, as the user's command gets them. Its texts contain no control characters.
 struct Notice: Hashable, Sendable {
@@ -15,7 +14,7 @@ struct Notice: Hashable, Sendable {
     let lines: [String]
 
     /// The worst problem, and how many more there are.
-    var summary: String { lines[0] + (count > 1 ? " (and \(Figures.exact(count - 1)) more)" : "") }
+    var summary: String { lines[0] + (count > 1 ? " (and \((count - 1).grouped) more)" : "") }
 
     /// Nil without problems. `shown` names the context on the screen.
     init?(_ problems: [Bell.Call], on shown: String) {
@@ -32,7 +31,7 @@ struct Notice: Hashable, Sendable {
     /// Names from the broker never become arguments.
     func command(_ notify: Notify) -> UserCommand? {
         guard !notify.command.isEmpty else { return nil }
-        let rest = count > lines.count ? ["and \(Figures.exact(count - lines.count)) more"] : []
+        let rest = count > lines.count ? ["and \((count - lines.count).grouped) more"] : []
         var command = UserCommand(words: notify.command, limit: notify.timeout, isOutputKept: false)
         for name in notify.secretVariables { command.variables.updateValue(nil, forKey: name) }
         command.input = (lines + rest).joined(separator: "\n") + "\n"

@@ -1,9 +1,6 @@
 import Foundation
 package import WarrenChanges
-import WarrenManagementModel
-import WarrenMonitor
 import WarrenRecording
-import WarrenTerminal
 
 /// Takes what a console has seen to the disk: its events, and the recording if there is one.
 struct Recorder {
@@ -91,16 +88,28 @@ struct SavePast: Hashable, Sendable {
     }
 }
 
-extension Action {
-    static let savePast = Action(
-        name: "save", defaultKeys: [.control("w")], label: "save past",
-        description: "write the recent past to a file for warren replay", scope: .everywhere, group: .console,
-        needs: [Precondition { $0.playback == nil ? nil : "this is a recording already" }],
-        run: { state in
-            var past = state.past
-            past.close()
-            guard let first = past.moments.first?.state else { return state.refuse("The broker has not answered yet.") }
-            let events = state[EventsPanel.self].events.filter { $0.time >= first.wallClock }
-            return [.save(SavePast(past: past, events: events, broker: state.brokerName))]
-        })
+extension ConsoleState {
+
+    /// Lists the events of earlier runs, except in the demo: each demo is another broker.
+    mutating func restoreEvents(from file: EventFile) throws {
+        if !settings.hasTour { self[EventsPanel.self].restore(try file.load(of: brokerName)) }
+    }
+
+    /// An event as one line without control characters.
+    func line(of event: LoggedEvent) -> String {
+        "\(clock.time(event.time, decimals: 1))  \(event.subject): \(event.text)".visible
+    }
+
+    /// Notes a change that the user has made, or tried to.
+    mutating func log(_ mutation: Mutation, _ result: Result<MutationResult, EndpointError>) {
+        guard !mutation.onlyReads else { return }
+        var event = LoggedEvent(
+            time: wallTime, kind: .action, level: .plain, subject: mutation.words.title,
+            text: "you: \(mutation.words.verb) \(mutation.words.noun)")
+        if case .failure(let error) = result {
+            event.level = .warning
+            event.text += error.leavesResultUnknown ? "; the result is unknown" : "; it failed"
+        }
+        self[EventsPanel.self].add([event])
+    }
 }

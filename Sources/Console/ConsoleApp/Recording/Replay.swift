@@ -1,7 +1,4 @@
-import WarrenManagementModel
-import WarrenMonitor
 import WarrenRecording
-package import WarrenTerminal
 
 /// Where a replay stands, and how it moves.
 struct Playback: Sendable {
@@ -10,6 +7,9 @@ struct Playback: Sendable {
     var position: Duration
     var speed = 1
     var isPlaying = true
+
+    /// Plays at the next speed; after the fastest comes the slowest.
+    mutating func speedUp() { (speed, isPlaying) = (Self.speeds.first { $0 > speed } ?? 1, true) }
 }
 
 extension ConsoleState {
@@ -38,26 +38,6 @@ extension ConsoleState {
         let place = past.place(at: playback.position)
         if past.moments[place].state.time != past.shownTime { show(past.show(place, from: nil)) }
         self.playback = playback
-    }
-}
-
-extension Action {
-    static let faster = Action(
-        name: "faster", defaultKeys: ["]"], label: "faster",
-        description: "in a replay: play 1, 4, 16 or 64 times as fast", scope: .everywhere, group: .console,
-        needs: [Precondition { $0.playback == nil ? "only in warren replay" : nil }],
-        run: { state in
-            let speed = state.playback?.speed ?? 1
-            state.playback?.speed = Playback.speeds.first { $0 > speed } ?? 1
-            state.playback?.isPlaying = true
-            return []
-        })
-}
-
-extension PanelID {
-    /// Whether a recording has its data.
-    var isRecorded: Bool {
-        [.overview, .queues, .exchanges, .connections, .channels, .nodes, .failover, .diagnosis, .events].contains(self)
     }
 }
 

@@ -76,7 +76,6 @@ package struct ThemeLibrary: Sendable {
         return try ThemeFile.parse(YAMLFile.text(of: file), name: name(ofFile: path), file: path)
     }
 
-    /// The name of a theme is that of its file.
     private static func name(ofFile path: String) -> String {
         URL(filePath: path).deletingPathExtension().lastPathComponent
     }

@@ -4,7 +4,6 @@ package struct StatusMessage: Hashable, Sendable {
     package enum Outcome: Hashable, Sendable {
         /// It has not ended yet.
         case pending
-        /// It was accepted.
         case accepted
         /// It has done less than was meant, or nothing.
         case warning

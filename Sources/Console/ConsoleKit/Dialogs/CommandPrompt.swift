@@ -1,6 +1,5 @@
 package import WarrenTerminal
 
-/// The commands that a prompt completes.
 package protocol CommandCompleting {
     /// The possible completions of a line, in order.
     func completions(of line: String) -> [String]

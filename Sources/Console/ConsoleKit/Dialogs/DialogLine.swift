@@ -1,6 +1,5 @@
 package import WarrenTerminal
 
-/// A line of a dialog.
 package enum DialogLine {
     case text(String, ThemeRole)
     /// A label, which is padded to ``labelWidth`` or more, and a field of some width.

@@ -130,7 +130,6 @@ extension String {
     }
 }
 
-/// One term of a filter.
 struct FilterTerm: Hashable, Sendable {
     /// The condition of a term.
     enum Test: Hashable, Sendable {

@@ -1,6 +1,5 @@
 /// The kind of a field's value, which decides what it can be compared with.
 package enum FilterKind: Hashable, Sendable {
-    /// A text.
     case text
     /// A number; k, M, G are thousands.
     case number

@@ -25,7 +25,6 @@ package struct Theme: Hashable, Sendable {
     package let name: String
     private let looks: [ThemeRole: Look]
 
-    /// How a role looks.
     package subscript(role: ThemeRole) -> Look {
         guard let look = looks[role] else { preconditionFailure("a theme without \(role) is never built") }
         return look

@@ -28,7 +28,6 @@ package enum ThemeRole: String, CaseIterable, Sendable {
     case dialog
     /// A field for typing.
     case input
-    /// A button.
     case button
     /// The button or field that has the focus.
     case focus

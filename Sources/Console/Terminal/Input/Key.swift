@@ -4,17 +4,13 @@ public enum Key: Hashable, Sendable {
     case character(Character)
     /// Enter, on the main keys or the keypad.
     case enter
-    /// Escape.
     case escape
-    /// Tab.
     case tab
     /// Shift and Tab.
     case backTab
-    /// Backspace.
     case backspace
     /// Delete (to the right of the cursor).
     case delete
-    /// Insert.
     case insert
     /// Arrow up.
     case up
@@ -24,13 +20,9 @@ public enum Key: Hashable, Sendable {
     case left
     /// Arrow right.
     case right
-    /// Home.
     case home
-    /// End.
     case end
-    /// Page up.
     case pageUp
-    /// Page down.
     case pageDown
     /// A function key, from 1.
     case function(Int)

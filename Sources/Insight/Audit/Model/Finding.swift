@@ -21,7 +21,6 @@ package struct Finding: Hashable, Sendable {
 
     /// An object of the broker.
     package struct Subject: Hashable, Sendable {
-        /// What it is.
         package let kind: Path.Kind
         /// Its vhost and name. A node has no vhost.
         package let id: ObjectID
@@ -51,7 +50,6 @@ package struct Path: Hashable, Sendable {
 
     /// One object on the way.
     package struct Step: Hashable, Sendable {
-        /// What it is.
         package let kind: Kind
         package let name: String
         /// How messages get here from the step before, such as a routing key; empty if there is nothing to say.

@@ -50,7 +50,7 @@ package struct ActionRecord: Codable, Hashable, Sendable {
         (process, outcome) = (ProcessInfo.processInfo.processIdentifier, .requested)
     }
 
-    private static func text(of time: Date) -> String {
+    static func text(of time: Date) -> String {
         time.formatted(
             .iso8601.year().month().day().timeZone(separator: .omitted)
                 .time(includingFractionalSeconds: true))

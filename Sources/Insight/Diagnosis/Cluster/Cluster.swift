@@ -61,7 +61,6 @@ package struct Cluster: Hashable, Sendable, Codable {
     /// A cluster of which nothing is known.
     package init() {}
 
-    /// The node of a name.
     package subscript(name: String) -> ClusterNode? { nodes.first { $0.name == name } }
 
     /// Whether it is known that no more than half of the nodes serve. The metadata store needs more.

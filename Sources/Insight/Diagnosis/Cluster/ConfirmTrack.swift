@@ -78,7 +78,6 @@ package struct ConfirmTrack: Hashable, Sendable {
         return known.isEmpty ? nil : known.reduce(0) { $0.addingReportingOverflow($1).partialValue }
     }
 
-    /// The first confirm after a time.
     func firstConfirm(after time: Double) -> Double? {
         buckets.indices.first { self.time(of: $0) > time && (buckets[$0] ?? 0) > 0 }.map(self.time)
     }

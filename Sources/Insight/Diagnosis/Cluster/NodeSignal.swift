@@ -24,7 +24,6 @@ package struct NodeSignal: Hashable, Sendable, Codable {
         var uptimes: [String: Int] = [:]
     }
 
-    /// What a node has answered.
     package enum Answer: Hashable, Sendable, Codable {
         /// Whether it serves.
         case heartbeat(Heartbeat)

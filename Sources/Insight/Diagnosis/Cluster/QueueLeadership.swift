@@ -2,7 +2,6 @@ package import WarrenManagementModel
 
 /// The leader of a queue and the state of its members at one moment.
 package struct QueueLeadership: Hashable, Sendable, Codable {
-    /// Which queue.
     package var id: QueueID
     /// "classic", "quorum" or "mirrored".
     package var type: QueueType

@@ -67,7 +67,6 @@ final class Facts {
             bindings: observed.bindings,
             policies: PolicyIndex(observed.policies, on: observed.capabilities)) : nil
 
-    /// The queues that dead-letter to each queue.
     lazy var deadLetterSources: [QueueID: [QueueFacts]] = {
         let sources = observed.queues.filter { $0.value.rules?.deadLetterExchange != nil }.keys.sorted().compactMap(
             queue)

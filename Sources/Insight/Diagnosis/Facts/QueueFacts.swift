@@ -1,7 +1,6 @@
 import WarrenManagementModel
 import WarrenTopology
 
-/// What a queue is for.
 package enum QueueRole: String, Sendable, Codable {
     /// Consumers are meant to take its messages.
     case work

@@ -51,7 +51,6 @@ struct Observations: Sendable {
     private(set) var devices: [ObjectID: (info: ConnectionInfo, connectedAt: Timeline<Int>)] = [:]
     private(set) var turnover: [ExactName: Turnover] = [:]
     private(set) var limits: (vhosts: [LimitInfo], users: [LimitInfo]) = ([], [])
-    /// Each with whether it ran.
     private(set) var shovels: [ObjectID: (info: ShovelInfo, ran: Timeline<Bool>)] = [:]
     private(set) var federationLinks: [[String]: (info: FederationLink, ran: Timeline<Bool>)] = [:]
     private(set) var streamReaders: [[String]: (info: StreamReader, lag: Timeline<Int>)] = [:]

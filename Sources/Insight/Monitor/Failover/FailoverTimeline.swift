@@ -67,7 +67,6 @@ package struct FailoverTimeline: Hashable, Sendable {
     package var incident: Incident?
     /// Whether the window ends now, instead of showing the time around the incident.
     package var isLive: Bool
-    /// One lane for each node.
     package var lanes: [NodeLane]
     /// The queue whose leader and followers the lanes show.
     package var focus: QueueID?

@@ -2,7 +2,6 @@ import WarrenDiagnosis
 import WarrenManagementModel
 
 extension Resource {
-    /// The injected faults.
     package static let faults: Resource = Resource("faults", sample: \.faults.outline, isSupported: \.injectsFaults) {
         _ in
         Query { call throws(EndpointError) -> FaultState in

@@ -134,7 +134,6 @@ package struct History: Sendable {
     }
 }
 
-/// The history of one queue.
 private struct QueueHistory: Sendable {
     var points = Ring<QueuePoint>(capacity: History.queueCapacity)
     var lastSeen: Duration = .zero

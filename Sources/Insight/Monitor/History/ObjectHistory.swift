@@ -2,7 +2,6 @@ package import WarrenManagementModel
 
 /// An object other than a queue whose samples are kept.
 package enum TrackedObject: Hashable, Sendable {
-    /// An exchange.
     case exchange(ObjectID)
     /// A client connection, by its name.
     case connection(String)

@@ -4,7 +4,6 @@ package import WarrenManagementModel
 package struct BrokerSummary: Sendable {
     /// The address of the endpoint that answered.
     package var endpoint: String
-    /// What the broker is.
     package var capabilities: EndpointCapabilities
     /// Totals and rates of the broker.
     package var overview: Overview

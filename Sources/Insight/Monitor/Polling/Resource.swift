@@ -57,7 +57,6 @@ package final class Resource: Hashable, Sendable, CustomStringConvertible {
     /// Compares by identity.
     package static func == (left: Resource, right: Resource) -> Bool { left === right }
 
-    /// Hashes the identity.
     package func hash(into hasher: inout Hasher) { hasher.combine(ObjectIdentifier(self)) }
 }
 

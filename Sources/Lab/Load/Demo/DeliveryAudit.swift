@@ -21,7 +21,6 @@ struct DeliveryAudit: Sendable {
     /// The same if no later message was delivered, milliseconds.
     static let drainPatience: UInt64 = 30_000
 
-    /// What has been counted.
     struct Counts: Hashable, Sendable {
         /// Publishes that were confirmed.
         var confirmed = 0

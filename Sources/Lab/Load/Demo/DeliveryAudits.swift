@@ -55,7 +55,6 @@ final class DeliveryAudits: Sendable {
         }
     }
 
-    /// The counts of one queue.
     func counts(of queue: String) -> DeliveryAudit.Counts? { audits.withLock { $0[queue]?.counts } }
 
     /// Confirmed messages that are neither delivered nor lost.

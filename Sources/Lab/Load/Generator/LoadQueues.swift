@@ -3,7 +3,6 @@ internal import WarrenAMQPClient
 
 /// The queues of one round, and their distribution over consumers and publishers.
 struct LoadQueues {
-    /// Their names.
     let names: [String]
     private let isDurable: Bool
     private let arguments: FieldTable

@@ -1,7 +1,6 @@
 /// What a frame carries (AMQP 0-9-1 §4.2.3).
 @frozen
-public enum FrameType: UInt8, Sendable {
-    /// A method.
+package enum FrameType: UInt8, Sendable {
     case method = 1
     /// The header of a content.
     case header = 2

@@ -1,12 +1,11 @@
 /// One whole frame, in borrowed bytes.
 @frozen
-public struct ParsedFrame {
+package struct ParsedFrame {
     /// What it carries.
-    public let type: FrameType
+    package let type: FrameType
     /// The channel it belongs to; 0 is the connection itself.
-    public let channel: UInt16
-    /// Its payload.
-    public let payload: UnsafeRawBufferPointer
+    package let channel: UInt16
+    package let payload: UnsafeRawBufferPointer
 
     @inlinable
     init(type: FrameType, channel: UInt16, payload: UnsafeRawBufferPointer) {
@@ -17,5 +16,5 @@ public struct ParsedFrame {
 
     /// Octets of the whole frame.
     @inlinable
-    public var byteCount: Int { payload.count + FrameHeader.overhead }
+    package var byteCount: Int { payload.count + FrameHeader.overhead }
 }

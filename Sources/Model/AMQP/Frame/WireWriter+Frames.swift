@@ -2,7 +2,7 @@
 extension WireWriter {
     /// Writes a frame around what `payload` writes.
     @inlinable @inline(__always)
-    public mutating func writeFrame(
+    package mutating func writeFrame(
         _ type: FrameType, channel: UInt16, payload: (inout WireWriter) -> Void
     ) {
         write(type.rawValue)
@@ -16,17 +16,16 @@ extension WireWriter {
 
     /// Writes a method in a frame.
     @inlinable
-    public mutating func writeMethodFrame(_ method: some MethodPayload, channel: UInt16) {
+    package mutating func writeMethodFrame(_ method: some MethodPayload, channel: UInt16) {
         writeFrame(.method, channel: channel) { method.encode(into: &$0) }
     }
 
-    /// Writes a heartbeat.
-    public mutating func writeHeartbeat() { writeFrame(.heartbeat, channel: 0) { _ in } }
+    package mutating func writeHeartbeat() { writeFrame(.heartbeat, channel: 0) { _ in } }
 
     /// Writes a content: its header's payload, then its body in frames of at most `frameMax` octets (0: no limit).
     ///
     /// A limit below nine octets counts as nine: each frame must carry some payload.
-    public mutating func writeContent(
+    package mutating func writeContent(
         header: UnsafeRawBufferPointer, body: UnsafeRawBufferPointer, channel: UInt16, frameMax: UInt32
     ) {
         writeFrame(.header, channel: channel) { $0.write(header) }

@@ -1,18 +1,14 @@
 /// `basic.return` (AMQP 0-9-1 §1.8).
-public struct BasicReturn: MethodPayload, Hashable, Sendable {
+package struct BasicReturn: MethodPayload, Hashable, Sendable {
     /// Class 60, method 50.
-    public static let id = MethodID(classID: 60, methodID: 50)
-    /// Reply code.
-    public var replyCode: UInt16
-    /// Reply text.
-    public var replyText: String
-    /// The exchange.
-    public var exchange: String
-    /// The routing key.
-    public var routingKey: String
+    package static let id = MethodID(classID: 60, methodID: 50)
+    package var replyCode: UInt16
+    package var replyText: String
+    package var exchange: String
+    package var routingKey: String
 
     /// A method with these arguments.
-    public init(replyCode: UInt16 = 0, replyText: String = "", exchange: String = "", routingKey: String = "") {
+    package init(replyCode: UInt16 = 0, replyText: String = "", exchange: String = "", routingKey: String = "") {
         self.replyCode = replyCode
         self.replyText = replyText
         self.exchange = exchange
@@ -20,7 +16,7 @@ public struct BasicReturn: MethodPayload, Hashable, Sendable {
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    public init(decoding reader: inout WireReader) throws(WireError) {
+    package init(decoding reader: inout WireReader) throws(WireError) {
         replyCode = try reader.readUInt16()
         replyText = try reader.readShortString()
         exchange = try reader.readShortString()
@@ -28,7 +24,7 @@ public struct BasicReturn: MethodPayload, Hashable, Sendable {
     }
 
     /// Writes the arguments behind the method id.
-    public func encodeArguments(into writer: inout WireWriter) {
+    package func encodeArguments(into writer: inout WireWriter) {
         writer.write(replyCode)
         writer.writeShortString(replyText)
         writer.writeShortString(exchange)
@@ -37,22 +33,20 @@ public struct BasicReturn: MethodPayload, Hashable, Sendable {
 }
 
 /// `basic.deliver` (AMQP 0-9-1 §1.8).
-public struct BasicDeliver: MethodPayload, Hashable, Sendable {
+package struct BasicDeliver: MethodPayload, Hashable, Sendable {
     /// Class 60, method 60.
-    public static let id = MethodID(classID: 60, methodID: 60)
+    package static let id = MethodID(classID: 60, methodID: 60)
     /// The consumer's name on its channel.
-    public var consumerTag: String
+    package var consumerTag: String
     /// Number of the delivery on its channel.
-    public var deliveryTag: UInt64
+    package var deliveryTag: UInt64
     /// Whether it was delivered before.
-    public var redelivered: Bool
-    /// The exchange.
-    public var exchange: String
-    /// The routing key.
-    public var routingKey: String
+    package var redelivered: Bool
+    package var exchange: String
+    package var routingKey: String
 
     /// A method with these arguments.
-    public init(
+    package init(
         consumerTag: String = "", deliveryTag: UInt64, redelivered: Bool = false, exchange: String = "",
         routingKey: String = ""
     ) {
@@ -64,7 +58,7 @@ public struct BasicDeliver: MethodPayload, Hashable, Sendable {
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    public init(decoding reader: inout WireReader) throws(WireError) {
+    package init(decoding reader: inout WireReader) throws(WireError) {
         consumerTag = try reader.readShortString()
         deliveryTag = try reader.readUInt64()
         let bits = try reader.readUInt8()
@@ -74,7 +68,7 @@ public struct BasicDeliver: MethodPayload, Hashable, Sendable {
     }
 
     /// Writes the arguments behind the method id.
-    public func encodeArguments(into writer: inout WireWriter) {
+    package func encodeArguments(into writer: inout WireWriter) {
         writer.writeShortString(consumerTag)
         writer.write(deliveryTag)
         writer.write(UInt8(redelivered ? 1 : 0))
@@ -84,22 +78,21 @@ public struct BasicDeliver: MethodPayload, Hashable, Sendable {
 }
 
 /// `basic.get` (AMQP 0-9-1 §1.8).
-public struct BasicGet: MethodPayload, Hashable, Sendable {
+package struct BasicGet: MethodPayload, Hashable, Sendable {
     /// Class 60, method 70.
-    public static let id = MethodID(classID: 60, methodID: 70)
-    /// The queue.
-    public var queue: String
+    package static let id = MethodID(classID: 60, methodID: 70)
+    package var queue: String
     /// Automatic acknowledgement.
-    public var noAck: Bool
+    package var noAck: Bool
 
     /// A method with these arguments.
-    public init(queue: String = "", noAck: Bool = false) {
+    package init(queue: String = "", noAck: Bool = false) {
         self.queue = queue
         self.noAck = noAck
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    public init(decoding reader: inout WireReader) throws(WireError) {
+    package init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readUInt16()
         queue = try reader.readShortString()
         let bits = try reader.readUInt8()
@@ -107,7 +100,7 @@ public struct BasicGet: MethodPayload, Hashable, Sendable {
     }
 
     /// Writes the arguments behind the method id.
-    public func encodeArguments(into writer: inout WireWriter) {
+    package func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt16(0))
         writer.writeShortString(queue)
         writer.write(UInt8(noAck ? 1 : 0))
@@ -115,22 +108,20 @@ public struct BasicGet: MethodPayload, Hashable, Sendable {
 }
 
 /// `basic.get-ok` (AMQP 0-9-1 §1.8).
-public struct BasicGetOK: MethodPayload, Hashable, Sendable {
+package struct BasicGetOK: MethodPayload, Hashable, Sendable {
     /// Class 60, method 71.
-    public static let id = MethodID(classID: 60, methodID: 71)
+    package static let id = MethodID(classID: 60, methodID: 71)
     /// Number of the delivery on its channel.
-    public var deliveryTag: UInt64
+    package var deliveryTag: UInt64
     /// Whether it was delivered before.
-    public var redelivered: Bool
-    /// The exchange.
-    public var exchange: String
-    /// The routing key.
-    public var routingKey: String
+    package var redelivered: Bool
+    package var exchange: String
+    package var routingKey: String
     /// Messages left in the queue.
-    public var messageCount: UInt32
+    package var messageCount: UInt32
 
     /// A method with these arguments.
-    public init(
+    package init(
         deliveryTag: UInt64, redelivered: Bool = false, exchange: String = "", routingKey: String = "",
         messageCount: UInt32 = 0
     ) {
@@ -142,7 +133,7 @@ public struct BasicGetOK: MethodPayload, Hashable, Sendable {
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    public init(decoding reader: inout WireReader) throws(WireError) {
+    package init(decoding reader: inout WireReader) throws(WireError) {
         deliveryTag = try reader.readUInt64()
         let bits = try reader.readUInt8()
         redelivered = bits & 1 != 0
@@ -152,7 +143,7 @@ public struct BasicGetOK: MethodPayload, Hashable, Sendable {
     }
 
     /// Writes the arguments behind the method id.
-    public func encodeArguments(into writer: inout WireWriter) {
+    package func encodeArguments(into writer: inout WireWriter) {
         writer.write(deliveryTag)
         writer.write(UInt8(redelivered ? 1 : 0))
         writer.writeShortString(exchange)
@@ -162,159 +153,159 @@ public struct BasicGetOK: MethodPayload, Hashable, Sendable {
 }
 
 /// `basic.get-empty` (AMQP 0-9-1 §1.8).
-public struct BasicGetEmpty: MethodPayload, Hashable, Sendable {
+package struct BasicGetEmpty: MethodPayload, Hashable, Sendable {
     /// Class 60, method 72.
-    public static let id = MethodID(classID: 60, methodID: 72)
+    package static let id = MethodID(classID: 60, methodID: 72)
 
     /// A method with these arguments.
-    public init() {}
+    package init() {}
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    public init(decoding reader: inout WireReader) throws(WireError) {
+    package init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readShortBytes()
     }
 
     /// Writes the arguments behind the method id.
-    public func encodeArguments(into writer: inout WireWriter) {
+    package func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt8(0))
     }
 }
 
 /// `basic.ack` (AMQP 0-9-1 §1.8).
-public struct BasicAck: MethodPayload, Hashable, Sendable {
+package struct BasicAck: MethodPayload, Hashable, Sendable {
     /// Class 60, method 80.
-    public static let id = MethodID(classID: 60, methodID: 80)
+    package static let id = MethodID(classID: 60, methodID: 80)
     /// Number of the delivery on its channel.
-    public var deliveryTag: UInt64
+    package var deliveryTag: UInt64
     /// All up to this tag.
-    public var multiple: Bool
+    package var multiple: Bool
 
     /// A method with these arguments.
-    public init(deliveryTag: UInt64, multiple: Bool = false) {
+    package init(deliveryTag: UInt64, multiple: Bool = false) {
         self.deliveryTag = deliveryTag
         self.multiple = multiple
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    public init(decoding reader: inout WireReader) throws(WireError) {
+    package init(decoding reader: inout WireReader) throws(WireError) {
         deliveryTag = try reader.readUInt64()
         let bits = try reader.readUInt8()
         multiple = bits & 1 != 0
     }
 
     /// Writes the arguments behind the method id.
-    public func encodeArguments(into writer: inout WireWriter) {
+    package func encodeArguments(into writer: inout WireWriter) {
         writer.write(deliveryTag)
         writer.write(UInt8(multiple ? 1 : 0))
     }
 }
 
 /// `basic.reject` (AMQP 0-9-1 §1.8).
-public struct BasicReject: MethodPayload, Hashable, Sendable {
+package struct BasicReject: MethodPayload, Hashable, Sendable {
     /// Class 60, method 90.
-    public static let id = MethodID(classID: 60, methodID: 90)
+    package static let id = MethodID(classID: 60, methodID: 90)
     /// Number of the delivery on its channel.
-    public var deliveryTag: UInt64
+    package var deliveryTag: UInt64
     /// Requeue the message instead of dropping or dead-lettering it.
-    public var requeue: Bool
+    package var requeue: Bool
 
     /// A method with these arguments.
-    public init(deliveryTag: UInt64, requeue: Bool = true) {
+    package init(deliveryTag: UInt64, requeue: Bool = true) {
         self.deliveryTag = deliveryTag
         self.requeue = requeue
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    public init(decoding reader: inout WireReader) throws(WireError) {
+    package init(decoding reader: inout WireReader) throws(WireError) {
         deliveryTag = try reader.readUInt64()
         let bits = try reader.readUInt8()
         requeue = bits & 1 != 0
     }
 
     /// Writes the arguments behind the method id.
-    public func encodeArguments(into writer: inout WireWriter) {
+    package func encodeArguments(into writer: inout WireWriter) {
         writer.write(deliveryTag)
         writer.write(UInt8(requeue ? 1 : 0))
     }
 }
 
 /// `basic.recover-async` (AMQP 0-9-1 §1.8).
-public struct BasicRecoverAsync: MethodPayload, Hashable, Sendable {
+package struct BasicRecoverAsync: MethodPayload, Hashable, Sendable {
     /// Class 60, method 100.
-    public static let id = MethodID(classID: 60, methodID: 100)
+    package static let id = MethodID(classID: 60, methodID: 100)
     /// Requeue the messages instead of redelivering them to the same consumer.
-    public var requeue: Bool
+    package var requeue: Bool
 
     /// A method with these arguments.
-    public init(requeue: Bool = false) {
+    package init(requeue: Bool = false) {
         self.requeue = requeue
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    public init(decoding reader: inout WireReader) throws(WireError) {
+    package init(decoding reader: inout WireReader) throws(WireError) {
         let bits = try reader.readUInt8()
         requeue = bits & 1 != 0
     }
 
     /// Writes the arguments behind the method id.
-    public func encodeArguments(into writer: inout WireWriter) {
+    package func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt8(requeue ? 1 : 0))
     }
 }
 
 /// `basic.recover` (AMQP 0-9-1 §1.8).
-public struct BasicRecover: MethodPayload, Hashable, Sendable {
+package struct BasicRecover: MethodPayload, Hashable, Sendable {
     /// Class 60, method 110.
-    public static let id = MethodID(classID: 60, methodID: 110)
+    package static let id = MethodID(classID: 60, methodID: 110)
     /// Requeue the messages instead of redelivering them to the same consumer.
-    public var requeue: Bool
+    package var requeue: Bool
 
     /// A method with these arguments.
-    public init(requeue: Bool = false) {
+    package init(requeue: Bool = false) {
         self.requeue = requeue
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    public init(decoding reader: inout WireReader) throws(WireError) {
+    package init(decoding reader: inout WireReader) throws(WireError) {
         let bits = try reader.readUInt8()
         requeue = bits & 1 != 0
     }
 
     /// Writes the arguments behind the method id.
-    public func encodeArguments(into writer: inout WireWriter) {
+    package func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt8(requeue ? 1 : 0))
     }
 }
 
 /// `basic.recover-ok` (AMQP 0-9-1 §1.8).
-public struct BasicRecoverOK: EmptyMethod, Hashable, Sendable {
+package struct BasicRecoverOK: EmptyMethod, Hashable, Sendable {
     /// Class 60, method 111.
-    public static let id = MethodID(classID: 60, methodID: 111)
+    package static let id = MethodID(classID: 60, methodID: 111)
 
     /// The method has no arguments.
-    public init() {}
+    package init() {}
 }
 
 /// `basic.nack` (AMQP 0-9-1 §1.8).
-public struct BasicNack: MethodPayload, Hashable, Sendable {
+package struct BasicNack: MethodPayload, Hashable, Sendable {
     /// Class 60, method 120.
-    public static let id = MethodID(classID: 60, methodID: 120)
+    package static let id = MethodID(classID: 60, methodID: 120)
     /// Number of the delivery on its channel.
-    public var deliveryTag: UInt64
+    package var deliveryTag: UInt64
     /// All up to this tag.
-    public var multiple: Bool
+    package var multiple: Bool
     /// Requeue the messages instead of dropping or dead-lettering them.
-    public var requeue: Bool
+    package var requeue: Bool
 
     /// A method with these arguments.
-    public init(deliveryTag: UInt64, multiple: Bool = false, requeue: Bool = true) {
+    package init(deliveryTag: UInt64, multiple: Bool = false, requeue: Bool = true) {
         self.deliveryTag = deliveryTag
         self.multiple = multiple
         self.requeue = requeue
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    public init(decoding reader: inout WireReader) throws(WireError) {
+    package init(decoding reader: inout WireReader) throws(WireError) {
         deliveryTag = try reader.readUInt64()
         let bits = try reader.readUInt8()
         multiple = bits & 1 != 0
@@ -322,7 +313,7 @@ public struct BasicNack: MethodPayload, Hashable, Sendable {
     }
 
     /// Writes the arguments behind the method id.
-    public func encodeArguments(into writer: inout WireWriter) {
+    package func encodeArguments(into writer: inout WireWriter) {
         writer.write(deliveryTag)
         writer.write(UInt8((multiple ? 1 : 0) | (requeue ? 2 : 0)))
     }

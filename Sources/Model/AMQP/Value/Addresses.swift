@@ -1,24 +1,24 @@
 /// A header with more routing keys for a message (RabbitMQ, "Sender-selected Distribution").
-public enum CopyHeader: String, Sendable {
+package enum CopyHeader: String, Sendable {
     /// Consumers see these keys.
     case open = "CC"
     /// The broker takes this header off.
     case blind = "BCC"
 
     /// Nil for any other header.
-    public init?(name: UnsafeRawBufferPointer) {
+    package init?(name: UnsafeRawBufferPointer) {
         guard name.count <= 3 else { return nil }
         self.init(rawValue: String(decoding: name, as: UTF8.self))
     }
 }
 
 /// Replies without a queue (RabbitMQ, "Direct Reply-to").
-public enum DirectReplyTo {
+package enum DirectReplyTo {
     /// A client consumes from this name, and gives it as `reply_to` of its requests.
-    public static let name = "amq.rabbitmq.reply-to"
+    package static let name = "amq.rabbitmq.reply-to"
 
     /// Whether these bytes are `name`.
-    public static func isName(_ bytes: UnsafeRawBufferPointer) -> Bool {
+    package static func isName(_ bytes: UnsafeRawBufferPointer) -> Bool {
         bytes.count == name.utf8.count && bytes.elementsEqual(name.utf8)
     }
 }

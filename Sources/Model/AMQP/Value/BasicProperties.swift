@@ -1,36 +1,36 @@
 /// The properties of a message (AMQP 0-9-1 §1.8, class basic). A property that is nil is not on the wire.
-public struct BasicProperties: Hashable, Sendable {
+package struct BasicProperties: Hashable, Sendable {
     /// MIME content type.
-    public var contentType: String?
+    package var contentType: String?
     /// MIME content encoding.
-    public var contentEncoding: String?
+    package var contentEncoding: String?
     /// Headers that applications and exchanges read.
-    public var headers: FieldTable?
+    package var headers: FieldTable?
     /// 1 transient, 2 persistent.
-    public var deliveryMode: UInt8?
+    package var deliveryMode: UInt8?
     /// 0 to 9, or up to the queue's `x-max-priority` where that is higher.
-    public var priority: UInt8?
+    package var priority: UInt8?
     /// For the application: which request this answers.
-    public var correlationID: String?
+    package var correlationID: String?
     /// Where to reply to.
-    public var replyTo: String?
+    package var replyTo: String?
     /// Milliseconds to live, as text.
-    public var expiration: String?
+    package var expiration: String?
     /// For the application: which message this is.
-    public var messageID: String?
+    package var messageID: String?
     /// Seconds since 1970.
-    public var timestamp: UInt64?
+    package var timestamp: UInt64?
     /// For the application: the kind of message.
-    public var type: String?
+    package var type: String?
     /// The user that published; the broker checks it.
-    public var userID: String?
+    package var userID: String?
     /// For the application: the application that published.
-    public var appID: String?
+    package var appID: String?
     /// Deprecated, but still carried.
-    public var clusterID: String?
+    package var clusterID: String?
 
     /// Properties; each is absent by default.
-    public init(
+    package init(
         contentType: String? = nil, contentEncoding: String? = nil, headers: FieldTable? = nil,
         deliveryMode: UInt8? = nil, priority: UInt8? = nil, correlationID: String? = nil, replyTo: String? = nil,
         expiration: String? = nil, messageID: String? = nil, timestamp: UInt64? = nil, type: String? = nil,
@@ -54,7 +54,7 @@ public struct BasicProperties: Hashable, Sendable {
 
     /// Reads property flags and the properties that they name (AMQP 0-9-1 §4.2.6.1).
     /// - Throws: If the bytes are cut short or malformed.
-    public init(decoding reader: inout WireReader) throws(WireError) {
+    package init(decoding reader: inout WireReader) throws(WireError) {
         self.init()
         let flags = PropertyFlags(rawValue: try reader.readUInt16())
         guard !flags.contains(.more) else { throw .malformed }
@@ -75,7 +75,7 @@ public struct BasicProperties: Hashable, Sendable {
     }
 
     /// Writes property flags and properties.
-    public func encode(into writer: inout WireWriter) {
+    package func encode(into writer: inout WireWriter) {
         var flags: PropertyFlags = []
         let offset = writer.count
         writer.write(UInt16(0))

@@ -1,6 +1,5 @@
 /// What to do with one header when a message is forwarded.
-public enum HeaderChange: Hashable, Sendable {
-    /// Keep the header.
+package enum HeaderChange: Hashable, Sendable {
     case keep
     /// Remove the header.
     case drop
@@ -14,7 +13,7 @@ extension ContentHeader {
     /// is copied octet for octet, so values that this library cannot read are kept. A header table that becomes empty
     /// is left out.
     /// - Throws: If the payload is not a content header.
-    public static func rewriteProperties(
+    package static func rewriteProperties(
         of payload: UnsafeRawBufferPointer, into writer: inout WireWriter, adding added: FieldTable = FieldTable(),
         _ change: (_ name: UnsafeRawBufferPointer) -> HeaderChange
     ) throws(WireError) {

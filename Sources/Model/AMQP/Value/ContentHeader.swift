@@ -1,16 +1,16 @@
 /// The header of a content (AMQP 0-9-1 §4.2.6.1).
-public struct ContentHeader: Hashable, Sendable {
+package struct ContentHeader: Hashable, Sendable {
     /// Class of the method that carries the content: 60, basic.
-    public var classID: UInt16
+    package var classID: UInt16
     /// Must be 0; RabbitMQ refuses anything else.
-    public var weight: UInt16
+    package var weight: UInt16
     /// Octets of the body that follows.
-    public var bodySize: UInt64
+    package var bodySize: UInt64
     /// The message's properties.
-    public var properties: BasicProperties
+    package var properties: BasicProperties
 
     /// A header of class basic, unless said otherwise.
-    public init(
+    package init(
         classID: UInt16 = BasicPublish.id.classID, weight: UInt16 = 0, bodySize: UInt64,
         properties: BasicProperties = BasicProperties()
     ) {
@@ -22,7 +22,7 @@ public struct ContentHeader: Hashable, Sendable {
 
     /// Reads a header frame's payload. Properties must end where the payload does.
     /// - Throws: If the bytes are cut short or malformed.
-    public init(decoding payload: UnsafeRawBufferPointer) throws(WireError) {
+    package init(decoding payload: UnsafeRawBufferPointer) throws(WireError) {
         var reader = WireReader(payload)
         classID = try reader.readUInt16()
         weight = try reader.readUInt16()
@@ -32,7 +32,7 @@ public struct ContentHeader: Hashable, Sendable {
     }
 
     /// Writes a header frame's payload.
-    public func encode(into writer: inout WireWriter) {
+    package func encode(into writer: inout WireWriter) {
         writer.write(classID)
         writer.write(weight)
         writer.write(bodySize)

@@ -1,28 +1,28 @@
 /// The parts of a content header that a broker needs, read in place. The structure of the whole property list is
 /// checked; nothing is copied or allocated.
 @frozen
-public struct ContentHeaderScan {
+package struct ContentHeaderScan {
     /// Octets of the body that follows.
-    public let bodySize: UInt64
+    package let bodySize: UInt64
     /// 2 is persistent; 0 when the property is absent.
-    public let deliveryMode: UInt8
+    package let deliveryMode: UInt8
     /// The priority, if any.
-    public let priority: UInt8?
+    package let priority: UInt8?
     /// Milliseconds to live as text, if any.
-    public let expiration: UnsafeRawBufferPointer?
+    package let expiration: UnsafeRawBufferPointer?
     /// The user that the publisher claims to be, if any.
-    public let userID: UnsafeRawBufferPointer?
+    package let userID: UnsafeRawBufferPointer?
     /// The headers' pairs, without the length before them, if any: what `FieldTable.init(decodingPairs:)` reads.
-    public let headers: UnsafeRawBufferPointer?
+    package let headers: UnsafeRawBufferPointer?
     /// Whether the properties ask the broker for more than routing by the key: a header is named `CC` or `BCC`, or
     /// `reply_to` is `DirectReplyTo.name`.
-    public let hasAddresses: Bool
+    package let hasAddresses: Bool
 
     /// Reads a header frame's payload. The buffers are parts of `payload` and valid as long as it is.
     /// - Throws: `malformed` for a class other than 60 (basic), a weight other than 0, or bytes after the last
     ///   property.
     @inlinable @inline(__always)
-    public init(payload: UnsafeRawBufferPointer) throws(WireError) {
+    package init(payload: UnsafeRawBufferPointer) throws(WireError) {
         var reader = WireReader(payload)
         guard try reader.readUInt32() == UInt32(60) << 16 else { throw .malformed }
         let bodySize = try reader.readUInt64()
@@ -94,7 +94,7 @@ extension FieldTable {
 extension FieldValue {
     /// Skips a value: checks its structure without building it.
     /// - Throws: If the bytes are cut short or malformed.
-    public static func skip(_ reader: inout WireReader) throws(WireError) { try check(&reader, depth: 0) }
+    package static func skip(_ reader: inout WireReader) throws(WireError) { try check(&reader, depth: 0) }
 
     fileprivate static func check(_ reader: inout WireReader, depth: Int) throws(WireError) {
         switch try reader.readUInt8() {

@@ -1,43 +1,40 @@
 /// Names and values in the order in which they came (AMQP 0-9-1 §4.2.5.5).
-public struct FieldTable: Hashable, Sendable, ExpressibleByDictionaryLiteral {
+package struct FieldTable: Hashable, Sendable, ExpressibleByDictionaryLiteral {
     /// One name and its value.
-    public struct Pair: Hashable, Sendable {
-        /// The name.
-        public var name: String
-        /// The value.
-        public var value: FieldValue
+    package struct Pair: Hashable, Sendable {
+        package var name: String
+        package var value: FieldValue
 
         /// A name of up to 255 bytes and its value.
-        public init(name: String, value: FieldValue) {
+        package init(name: String, value: FieldValue) {
             self.name = name
             self.value = value
         }
     }
 
     /// Deeper nesting of tables and arrays is refused: they are read recursively, and the stack is finite.
-    public static let nestingLimit = 32
+    package static let nestingLimit = 32
     /// Largest table in bytes: it must fit with its method into one frame of 128 KiB.
-    public static let byteLimit = 130_000
+    package static let byteLimit = 130_000
 
     /// All pairs, in order.
-    public private(set) var pairs: [Pair] = []
+    package private(set) var pairs: [Pair] = []
 
-    /// An empty table.
-    public init() {}
-
-    /// A table of these pairs.
-    public init(_ pairs: [Pair]) { self.pairs = pairs }
+    package init() {}
 
     /// A table of these pairs.
-    public init(dictionaryLiteral elements: (String, FieldValue)...) {
+    package init(_ pairs: [Pair]) { self.pairs = pairs }
+
+    /// A table of these pairs.
+    package init(dictionaryLiteral elements: (String, FieldValue)...) {
         pairs = elements.map { Pair(name: $0.0, value: $0.1) }
     }
 
     /// Whether the table has no pairs.
-    public var isEmpty: Bool { pairs.isEmpty }
+    package var isEmpty: Bool { pairs.isEmpty }
 
     /// The first value with this name. Setting replaces it in its place or appends it; setting nil removes it.
-    public subscript(name: String) -> FieldValue? {
+    package subscript(name: String) -> FieldValue? {
         get { pairs.first { $0.name == name }?.value }
         set {
             let index = pairs.firstIndex { $0.name == name }
@@ -51,7 +48,7 @@ public struct FieldTable: Hashable, Sendable, ExpressibleByDictionaryLiteral {
     }
 
     /// Orders the pairs by their names, as RabbitMQ does with headers that it has changed.
-    public mutating func sort() {
+    package mutating func sort() {
         let order = pairs.indices.sorted { left, right in
             let (name, other) = (pairs[left].name.utf8, pairs[right].name.utf8)
             return name.elementsEqual(other) ? left < right : name.lexicographicallyPrecedes(other)
@@ -61,7 +58,7 @@ public struct FieldTable: Hashable, Sendable, ExpressibleByDictionaryLiteral {
 
     /// Why the table cannot be sent, or cannot be read back after a restart; nil if it can. Tables from AMQP clients
     /// have no flaw; tables made from JSON may have one.
-    public var flaw: String? {
+    package var flaw: String? {
         if let flaw = flaw(depth: 0) { return flaw }
         var writer = WireWriter()
         writer.write(self)

@@ -1,5 +1,5 @@
 /// A value in a field table, with RabbitMQ's reading of the type letters (RabbitMQ, "AMQP 0-9-1 Errata" §3).
-public enum FieldValue: Hashable, Sendable {
+package enum FieldValue: Hashable, Sendable {
     /// `t`.
     case boolean(Bool)
     /// `b`.
@@ -37,7 +37,7 @@ public enum FieldValue: Hashable, Sendable {
 
     /// Whether two values have the same type and value. A NaN equals itself: otherwise a binding with a NaN argument
     /// could never be found again.
-    public static func == (left: FieldValue, right: FieldValue) -> Bool {
+    package static func == (left: FieldValue, right: FieldValue) -> Bool {
         switch (left, right) {
         case (.boolean(let left), .boolean(let right)): left == right
         case (.int8(let left), .int8(let right)): left == right
@@ -60,16 +60,16 @@ public enum FieldValue: Hashable, Sendable {
     }
 
     /// Text as `S` carries it.
-    public static func string(_ text: String) -> FieldValue { .bytes(Array(text.utf8)) }
+    package static func string(_ text: String) -> FieldValue { .bytes(Array(text.utf8)) }
 
     /// The value as text; nil if it is not `S` or not UTF-8.
-    public var text: String? {
+    package var text: String? {
         guard case .bytes(let bytes) = self else { return nil }
         return String(validating: bytes, as: UTF8.self)
     }
 
     /// The value as an integer; nil for any other type.
-    public var integer: Int64? {
+    package var integer: Int64? {
         switch self {
         case .int8(let value): Int64(value)
         case .uint8(let value): Int64(value)

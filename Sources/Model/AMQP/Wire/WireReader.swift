@@ -1,8 +1,8 @@
-public import WarrenBasics
+package import WarrenBasics
 
 /// Why bytes could not be read as the type that was asked for.
 @frozen
-public enum WireError: Error, Equatable, Sendable {
+package enum WireError: Error, Equatable, Sendable {
     /// The bytes ended inside a value.
     case truncated
     /// A value that the protocol does not allow here, or bytes behind the last value.
@@ -15,15 +15,15 @@ public enum WireError: Error, Equatable, Sendable {
 
 /// A `ByteReader` for the data types of AMQP 0-9-1 (§4.2.5): numbers are big-endian, and strings have a length.
 @frozen
-public struct WireReader {
+package struct WireReader {
     @usableFromInline var reader: ByteReader
 
     /// Bytes not read yet.
-    @inlinable public var remaining: Int { reader.remaining }
+    @inlinable package var remaining: Int { reader.remaining }
 
     /// Starts at the first byte.
     @inlinable
-    public init(_ bytes: UnsafeRawBufferPointer) { reader = ByteReader(bytes) }
+    package init(_ bytes: UnsafeRawBufferPointer) { reader = ByteReader(bytes) }
 
     @inlinable @inline(__always)
     mutating func readInteger<Integer: FixedWidthInteger & BitwiseCopyable>() throws(WireError) -> Integer {
@@ -33,37 +33,37 @@ public struct WireReader {
 
     /// - Throws: `truncated` if the bytes end too early.
     @inlinable @inline(__always)
-    public mutating func readUInt8() throws(WireError) -> UInt8 { try readInteger() }
+    package mutating func readUInt8() throws(WireError) -> UInt8 { try readInteger() }
 
     /// - Throws: `truncated` if the bytes end too early.
     @inlinable @inline(__always)
-    public mutating func readUInt16() throws(WireError) -> UInt16 { try readInteger() }
+    package mutating func readUInt16() throws(WireError) -> UInt16 { try readInteger() }
 
     /// - Throws: `truncated` if the bytes end too early.
     @inlinable @inline(__always)
-    public mutating func readUInt32() throws(WireError) -> UInt32 { try readInteger() }
+    package mutating func readUInt32() throws(WireError) -> UInt32 { try readInteger() }
 
     /// - Throws: `truncated` if the bytes end too early.
     @inlinable @inline(__always)
-    public mutating func readUInt64() throws(WireError) -> UInt64 { try readInteger() }
+    package mutating func readUInt64() throws(WireError) -> UInt64 { try readInteger() }
 
     /// The bytes of a short string (one length octet, then at most 255 bytes), without its length octet.
     /// - Throws: `truncated` if the bytes end too early.
     @inlinable @inline(__always)
-    public mutating func readShortBytes() throws(WireError) -> UnsafeRawBufferPointer {
+    package mutating func readShortBytes() throws(WireError) -> UnsafeRawBufferPointer {
         try readBytes(Int(try readUInt8()))
     }
 
     /// The bytes of a long string (four length octets), without its length.
     /// - Throws: `truncated` if the bytes end too early.
     @inlinable
-    public mutating func readLongBytes() throws(WireError) -> UnsafeRawBufferPointer {
+    package mutating func readLongBytes() throws(WireError) -> UnsafeRawBufferPointer {
         try readBytes(Int(try readUInt32()))
     }
 
     /// A short string as text; bytes that are not UTF-8 are `notText`.
     /// - Throws: `truncated` if the bytes end too early.
-    public mutating func readShortString() throws(WireError) -> String {
+    package mutating func readShortString() throws(WireError) -> String {
         let bytes = try readShortBytes()
         // Names are nearly always ASCII, which needs no validation; that is four times as fast.
         if bytes.allSatisfy({ $0 < 0x80 }) { return String(decoding: bytes, as: UTF8.self) }
@@ -74,14 +74,14 @@ public struct WireReader {
     /// The next `count` bytes.
     /// - Throws: `truncated` if the bytes end too early.
     @inlinable @inline(__always)
-    public mutating func readBytes(_ count: Int) throws(WireError) -> UnsafeRawBufferPointer {
+    package mutating func readBytes(_ count: Int) throws(WireError) -> UnsafeRawBufferPointer {
         guard let bytes = reader.bytes(count) else { throw .truncated }
         return bytes
     }
 
     /// Everything that is left.
     @inlinable
-    public mutating func readRest() -> UnsafeRawBufferPointer {
+    package mutating func readRest() -> UnsafeRawBufferPointer {
         reader.bytes(remaining) ?? reader.rest
     }
 }

@@ -1,6 +1,5 @@
 /// An endpoint with RabbitMQ's feature flags and deprecated features. Every call throws an ``EndpointError``.
 package protocol FeatureInspecting: Sendable {
-    /// The feature flags.
     func featureFlags() async throws(EndpointError) -> [FeatureFlag]
 
     /// Enables a flag on all nodes. No call disables it again.

@@ -9,9 +9,7 @@ package protocol HistoryKeeping: Sendable {
 package enum ChartSubject: Hashable, Sendable {
     /// The whole broker.
     case overview
-    /// A queue.
     case queue(QueueID)
-    /// An exchange.
     case exchange(ObjectID)
     /// A client connection, by its name.
     case connection(String)
@@ -25,9 +23,7 @@ package enum ChartSubject: Hashable, Sendable {
 package struct KeptSample: Hashable, Sendable {
     /// A figure; the raw value is its name in RabbitMQ's HTTP API.
     package enum Figure: String, Hashable, Sendable, CaseIterable {
-        /// Messages ready.
         case ready = "messages_ready"
-        /// Messages unacknowledged.
         case unacknowledged = "messages_unacknowledged"
         /// A node's memory, octets.
         case memory = "mem_used"

@@ -22,7 +22,6 @@ package protocol Inspecting: Sendable {
     /// - Throws: ``EndpointError/notFound(_:)`` where there is none.
     func queue(vhost: String, name: String) async throws(EndpointError) -> QueueInfo
 
-    /// One page of the exchanges.
     func exchanges(_ request: ListRequest) async throws(EndpointError) -> Page<ExchangeInfo>
 
     /// The bindings at one end, the default exchange's among them, in the broker's order.
@@ -32,7 +31,6 @@ package protocol Inspecting: Sendable {
     /// One page of the client connections.
     func connections(_ request: ListRequest) async throws(EndpointError) -> Page<ConnectionInfo>
 
-    /// One page of the channels.
     func channels(_ request: ListRequest) async throws(EndpointError) -> Page<ChannelInfo>
 
     /// One channel with its consumers.

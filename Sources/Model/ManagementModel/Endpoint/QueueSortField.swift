@@ -1,24 +1,16 @@
 /// What queues can be sorted by; the raw value is the `sort` parameter of RabbitMQ's HTTP API.
 package enum QueueSortField: String, Hashable, Sendable, CaseIterable {
-    /// By name.
     case name
-    /// By vhost.
     case vhost
-    /// By type.
     case type
-    /// By state.
     case state
-    /// By node.
     case node
-    /// By all messages.
     case messages
     /// By messages waiting.
     case messagesReady = "messages_ready"
     /// By deliveries not yet acknowledged.
     case messagesUnacknowledged = "messages_unacknowledged"
-    /// By consumers.
     case consumers
-    /// By memory.
     case memory
     /// By messages published into it per second.
     case publishRate = "message_stats.publish_details.rate"

@@ -18,7 +18,6 @@ package protocol Surveying: Sendable {
     /// The nodes that have an alarm, each with only that. The tag `management` is enough, which may not list the nodes.
     func alarmedNodes() async throws(EndpointError) -> [NodeInfo]
 
-    /// The limits of all users.
     func userLimits() async throws(EndpointError) -> [LimitInfo]
 
     /// The readers that use the stream protocol; nil without the plugin `rabbitmq_stream_management`.

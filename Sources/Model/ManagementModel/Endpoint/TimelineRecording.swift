@@ -113,7 +113,6 @@ package struct ClusterTimeline: Hashable, Sendable, Codable {
             case healed
             /// The leader of a queue, or of the metadata, is gone.
             case leaderLost = "leader_lost"
-            /// A new leader was elected.
             case leaderElected = "leader_elected"
             /// A mirror became the leader of a mirrored queue.
             case promoted

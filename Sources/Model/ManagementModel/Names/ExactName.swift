@@ -27,7 +27,6 @@ package struct ExactName: Hashable, Comparable, Sendable, ExpressibleByStringLit
         return left < right || left == right && left.utf8.lexicographicallyPrecedes(right.utf8)
     }
 
-    /// Hashes the bytes.
     package func hash(into hasher: inout Hasher) {
         var text = wrappedValue
         text.withUTF8 { hasher.combine(bytes: UnsafeRawBufferPointer($0)) }

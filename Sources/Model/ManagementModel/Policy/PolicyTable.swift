@@ -11,7 +11,6 @@ package enum PolicyTable: Sendable {
     /// The table that a broker follows.
     package init(_ broker: EndpointCapabilities) { self = broker.isRabbitMQ4 ? .rabbitMQ4 : .rabbitMQ3 }
 
-    /// Whether queues of a type lack a setting.
     package func type(_ type: QueueType, lacks setting: String) -> Bool {
         types(with: setting)?.contains(type) == false
     }

@@ -2,7 +2,6 @@
 package struct BindingInfo: Hashable, Sendable, Codable {
     /// What a binding can lead to.
     package enum Destination: String, Hashable, Sendable, Codable, CaseIterable {
-        /// A queue.
         case queue
         /// Another exchange.
         case exchange
@@ -14,7 +13,6 @@ package struct BindingInfo: Hashable, Sendable, Codable {
     package var source: String
     /// The queue or exchange they go to.
     package var destination: String
-    /// What the destination is.
     package var destinationType: Destination
     /// The routing key or topic pattern; empty where the exchange's type does not use it.
     package var routingKey: String
@@ -50,7 +48,6 @@ package struct BindingInfo: Hashable, Sendable, Codable {
             && left.propertiesKey == right.propertiesKey
     }
 
-    /// Hashes the bytes of the names.
     package func hash(into hasher: inout Hasher) { hasher.combine(names) }
 
     private var names: [ExactName] { [vhost.exact, source.exact, destination.exact, routingKey.exact] }

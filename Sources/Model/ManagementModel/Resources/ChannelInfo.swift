@@ -16,7 +16,6 @@ package struct ChannelInfo: Hashable, Sendable, Codable {
     package var confirm: Bool?
     /// Whether it is in transaction mode.
     package var transactional: Bool?
-    /// Consumers on it.
     package var consumerCount: Int?
     /// The prefetch of consumers that start from now on; 0 means without limit.
     package var prefetchCount: Int?
@@ -34,7 +33,6 @@ package struct ChannelInfo: Hashable, Sendable, Codable {
     package var idleSince: String?
     /// Its counters and rates.
     package var messageStats: MessageStats?
-    /// The connection it is on.
     package var connectionDetails: ChannelDetails?
     /// Its consumers, given with the single channel only.
     package var consumerDetails: [ConsumerInfo]?

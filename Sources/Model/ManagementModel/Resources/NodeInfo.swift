@@ -25,7 +25,6 @@ package struct NodeInfo: Hashable, Sendable, Codable {
     package var fdUsed: Int?
     /// Most file descriptors that it may open.
     package var fdTotal: Int?
-    /// Sockets in use.
     package var socketsUsed: Int?
     /// Most sockets that clients may open.
     package var socketsTotal: Int?

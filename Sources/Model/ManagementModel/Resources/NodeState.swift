@@ -1,4 +1,3 @@
-/// The state of a node.
 package enum NodeState: String, Hashable, Sendable, Codable {
     /// It runs and serves.
     case running

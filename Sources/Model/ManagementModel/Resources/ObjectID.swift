@@ -15,7 +15,6 @@ package struct ObjectID: Hashable, Sendable, Codable, Comparable {
         left.name.exact == right.name.exact && left.vhost.exact == right.vhost.exact
     }
 
-    /// Hashes the bytes of both names.
     package func hash(into hasher: inout Hasher) {
         hasher.combine(vhost.exact)
         hasher.combine(name.exact)

@@ -1,7 +1,6 @@
 /// One member of a quorum queue's group, as it sees itself: an item of `/api/queues/quorum/VHOST/NAME/status` (RabbitMQ
 /// 3.13 and later, Warren).
 package struct ReplicaStatus: Hashable, Sendable, Codable {
-    /// The node it is on.
     package var node: String
     /// "leader", "follower", "candidate", "pre_vote", or why nothing is known, such as "noproc".
     package var state: String?

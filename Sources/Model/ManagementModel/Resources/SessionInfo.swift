@@ -9,7 +9,6 @@ package struct SessionInfo: Hashable, Sendable, Decodable {
     /// The links on which the client consumes.
     package var outgoing: [Link]
 
-    /// One link of a session.
     package struct Link: Hashable, Sendable, Decodable {
         /// Its number in the session. The queue lists the consumer of an outgoing link with this number as its tag.
         package var handle: Int?

@@ -58,7 +58,6 @@ package struct BrokerDefinitions: Hashable, Sendable, Codable {
         package var source: String
         /// The queue or exchange that they go to.
         package var destination: String
-        /// What the destination is.
         package var destinationType: BindingInfo.Destination
         /// The routing key or topic pattern.
         package var routingKey: String

@@ -25,7 +25,6 @@ package struct ParameterInfo: Hashable, Sendable, Codable {
 
     /// Its vhost; nil in the definitions of one vhost.
     package var vhost: String?
-    /// What it is for.
     package var component: String
     /// Its name within the component.
     package var name: String

@@ -2,7 +2,6 @@
 package enum Setting: Hashable, Sendable {
     /// A user. Clearing it clears its permissions and limits, and closes its connections.
     case user(UserInfo)
-    /// A limit of a user.
     case userLimit(LimitInfo)
     /// A value for the whole broker.
     case globalParameter(GlobalParameter)
@@ -10,7 +9,6 @@ package enum Setting: Hashable, Sendable {
     case vhost(VhostMetadata)
     /// The messages of a vhost are traced while this is set.
     case tracing(vhost: String)
-    /// A limit of a vhost.
     case vhostLimit(LimitInfo)
     /// What a user may do in a vhost.
     case permission(PermissionInfo)

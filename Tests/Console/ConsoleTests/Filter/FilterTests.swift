@@ -1,9 +1,8 @@
 import Testing
-import WarrenManagementModel
-import WarrenMonitor
-import WarrenTerminal
 
 @testable import WarrenConsoleApp
+@testable import WarrenPanelKit
+@testable import WarrenQueuePanels
 
 /// The names of the fixture's queues that pass.
 private func passing(_ text: String) throws -> [String] {
@@ -120,7 +119,7 @@ func serverAgrees(text: String) throws {
 
 @Test(
     "the help of every list explains its fields, and a filter can name each",
-    arguments: PanelID.all.filter { $0.listing != nil })
+    arguments: PanelID.allCases.filter { $0.listing != nil })
 func fields(panel: PanelID) throws {
     let listing = try #require(panel.listing)
     let fields = listing.filterHelp.dropFirst(3)

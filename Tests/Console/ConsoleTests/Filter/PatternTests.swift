@@ -1,10 +1,8 @@
 import Testing
-import WarrenManagementModel
-import WarrenMonitor
 import WarrenPattern
-import WarrenTerminal
 
 @testable import WarrenConsoleApp
+@testable import WarrenQueuePanels
 
 @Test(
     "expressions match as in PCRE, in either case",

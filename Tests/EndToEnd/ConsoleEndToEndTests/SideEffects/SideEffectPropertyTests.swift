@@ -2,16 +2,15 @@ import Foundation
 import Testing
 import WarrenAMQP
 import WarrenAMQPClient
-import WarrenBasics
 import WarrenManagementClient
-import WarrenManagementModel
 import WarrenMessages
 import WarrenMessagesModel
-import WarrenMonitor
 import WarrenTestSupport
 
+@testable import WarrenAdminPanels
 @testable import WarrenChanges
 @testable import WarrenConsoleApp
+@testable import WarrenQueuePanels
 
 /// Makes the console's changes on random topologies. After each change, all objects and counts of the vhost must be
 /// those from before, with the change itself and the side effects that its dialog has listed.

@@ -1,5 +1,4 @@
 import WarrenAMQP
-import WarrenManagementModel
 
 @testable import WarrenChanges
 @testable import WarrenConsoleApp

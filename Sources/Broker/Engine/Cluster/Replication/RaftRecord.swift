@@ -156,7 +156,6 @@ struct StoredGroups {
         return groups[group, default: StoredGroup()].applySnapshot(payload)
     }
 
-    /// Removes and returns the records of a group.
     mutating func remove(_ group: UInt64) -> StoredGroup { groups.removeValue(forKey: group) ?? StoredGroup() }
 }
 
@@ -170,7 +169,6 @@ struct StoredGroup {
     /// The index of the first entry in each segment, in order.
     private var segments: [(segment: UInt64, first: UInt64)] = []
 
-    /// The member that the records name.
     private var named: MemberID?
     /// The member here has lost its data, and no new one has started since.
     private(set) var isLost = false

@@ -103,7 +103,6 @@ struct QueueGrowth {
 
 /// Message counts of an exchange.
 struct ExchangeCounters {
-    /// Messages published to it.
     var publishIn: UInt64 = 0
     /// Copies of them that went to queues.
     var publishOut: UInt64 = 0

@@ -1,6 +1,5 @@
 internal import WarrenJournal
 
-/// What the dead-lettering of a classic queue waits for.
 struct DeadLetterWait {
     /// When to try again.
     var retry: Instant?

@@ -12,7 +12,6 @@ extension ClassicQueue {
     @inline(__always)
     func level(of entry: QueueEntry) -> Int { min(Int(entry.sequence >> QueueEntry.levelShift), Int(maxPriority)) }
 
-    /// The sequence of an arrival in a level.
     func sequence(ofArrival arrival: UInt64, in level: Int) -> UInt64 {
         UInt64(level) << QueueEntry.levelShift | arrival
     }

@@ -95,7 +95,6 @@ struct SortedEntries: ~Copyable {
         blocks.insert(upper, at: index + 1)
     }
 
-    /// The entry of a sequence.
     func entry(_ sequence: UInt64) -> QueueEntry? {
         place(of: sequence).map { blocks[$0.block].entries[$0.slot] }
     }

@@ -1,7 +1,6 @@
 /// Chooses the leaders of quorum queues that must move, so that no node leads many more queues than another (RabbitMQ,
 /// "Quorum Queues": "Rebalancing Replicas").
 struct LeaderBalance {
-    /// A queue that has a leader.
     struct Queue {
         let id: UInt64
         let leader: UInt32
@@ -9,7 +8,6 @@ struct LeaderBalance {
         let online: [UInt32]
     }
 
-    /// A leader that moves.
     struct Move: Hashable {
         let id: UInt64
         let to: UInt32

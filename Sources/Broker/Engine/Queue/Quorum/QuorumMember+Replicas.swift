@@ -32,7 +32,6 @@ extension QuorumMember {
         try change(.addLearner(MemberID(node: node, incarnation: replica.group.lastPosition.index + 1)))
     }
 
-    /// Removes the member on a node.
     func removeReplica(on node: UInt32) throws(Refusal) {
         guard let member = memberID(on: node) else { throw .isNotMember }
         let membership = replica.group.membership

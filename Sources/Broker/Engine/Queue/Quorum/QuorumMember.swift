@@ -6,9 +6,7 @@ final class QuorumMember: ReplicatedMachine {
     /// The groups of queues have this bit; the metadata's group does not.
     private static let groupBit: UInt64 = 1 << 62
 
-    /// The group of a queue.
     static func group(of queue: UInt64) -> UInt64 { queue | groupBit }
-    /// The queue of a group.
     static func queue(of group: UInt64) -> UInt64 { group & ~groupBit }
 
     let queue: UInt64

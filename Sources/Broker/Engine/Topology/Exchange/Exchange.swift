@@ -10,7 +10,6 @@ final class Exchange {
     let settings: ExchangeDefinition
     private let index: BindingIndex
     private var lastNumber: UInt64 = 0
-    /// By number.
     private var byNumber: [UInt64: Binding] = [:]
     private var numbers: [Binding: UInt64] = [:]
     /// Numbers of all bindings, ascending.

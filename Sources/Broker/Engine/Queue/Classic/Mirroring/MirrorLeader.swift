@@ -7,7 +7,6 @@ enum MirrorWaiter {
     case confirm(Channel, number: UInt64)
     /// The answer to a publish of the control plane.
     case control(UInt64)
-    /// A transaction's commit.
     case commit(TransactionEnd)
     /// The end of a message whose dead letter is in this queue.
     case deadLetter(MirroredDeadLetter)

@@ -1,6 +1,5 @@
 internal import WarrenBasics
 
-/// The header of a batch.
 struct QuorumBatchHeader {
     let node: UInt32
     let count: UInt32

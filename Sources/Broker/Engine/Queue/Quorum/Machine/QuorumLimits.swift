@@ -26,7 +26,6 @@ struct QuorumLimits: Hashable {
     /// Whether the limits are not final yet. Meanwhile no message overflows or is delivered too often.
     var isSuspended = false
 
-    /// Whether the length is limited at all.
     var limitsLength: Bool { maxLength != nil || maxBytes != nil }
 
     /// Whether a queue of this length is over a limit.

@@ -1,0 +1,191 @@
+import Foundation
+import Synchronization
+package import WarrenAMQPClient
+package import WarrenConfig
+package import WarrenManagementClient
+package import WarrenManagementModel
+package import WarrenMessages
+import WarrenMonitor
+import WarrenProxy
+
+/// A remote broker: its endpoints with the settings that belong to them.
+package struct RemoteTarget: Sendable {
+    /// A mistake in what the user has written, with its place.
+    package struct Problem: Error, CustomStringConvertible {
+        package let description: String
+
+        fileprivate static func reading<Value>(_ place: String, _ read: () throws -> Value) throws -> Value {
+            do { return try read() } catch { throw Problem(description: "\(place): \(error)") }
+        }
+    }
+
+    /// What a context or the command line says of a broker.
+    package struct Plan: Sendable {
+        package var context: Context?
+        package var urls: [String]
+        package var amqpURLs: [String]
+        /// Where the user has written the AMQP addresses, for errors.
+        package var amqpName: String
+        /// The Prometheus endpoints, and where the user has written them.
+        package var metricsURLs: [String]
+        package var metricsName: String
+        package var allowsInsecure: Bool
+        package var tls: ClientTLSFiles
+        let proxies: ProxyRules
+        /// The variables that may give user and password.
+        package var environment: [String: String]
+        /// The password from the context's source.
+        package var password: String?
+        /// A token that was read already.
+        package var firstToken: String?
+        /// A login that the user has typed. It replaces every other.
+        package var login: Login?
+        package var tunnel: Tunnel?
+        /// Warns the user of a password in a URL.
+        package var warn: (@Sendable (String) -> Void)?
+
+        package init(_ context: Context?, environment: [String: String]) {
+            self.context = context
+            self.environment = environment
+            (urls, amqpURLs, amqpName) = (
+                context?.urls ?? [], context?.amqpURLs ?? [], "amqp of \(context?.name ?? "")"
+            )
+            (metricsURLs, metricsName) = (context?.metricsURLs ?? [], "metrics of \(context?.name ?? "")")
+            proxies = context?.proxies ?? .environment
+            allowsInsecure = context?.isInsecure == true
+            tls = ClientTLSFiles(
+                authorities: context?.authorities, certificate: context?.certificate, key: context?.key)
+        }
+
+        /// Makes one request at a URL; see `Connector.Knock`.
+        @Sendable package func knock(at url: String, as login: Login?) async throws {
+            var plan = self
+            (plan.urls, plan.login, plan.warn) = ([url], login, nil)
+            let endpoint = try RemoteTarget(plan).endpoints[0]
+            var failure: (any Error)?
+            do { try await endpoint.knock() } catch { failure = error }
+            await endpoint.shutdown()
+            if let failure { throw failure }
+        }
+    }
+
+    package let endpoints: [RemoteEndpoint]
+    package let context: Context?
+    package let lock: Lock
+    package let tunnel: Tunnel?
+    /// The AMQP addresses through which messages are moved.
+    package let amqp: AMQPAddresses
+
+    /// Makes the endpoints; nothing is sent yet.
+    package init(_ plan: Plan) throws {
+        var environment = plan.environment
+        if let user = plan.context?.user { environment[Credentials.userVariable] = user }
+        if let password = plan.password { environment[Credentials.passwordVariable] = password }
+        let token = plan.context?.token.map { Self.token(from: $0, first: plan.firstToken) }
+        let metrics = try Problem.reading(plan.metricsName) { try MetricsAddresses(plan.metricsURLs) }
+        let places = try plan.urls.map { text -> AMQPAddresses.Management in
+            let url = try EndpointURL(text)
+            if url.hasPassword {
+                plan.warn?(
+                    "the password in the URL of \(url.address) shows in process lists; "
+                        + "set \(Credentials.passwordVariable) instead")
+            }
+            let credentials = try token.map(Credentials.init) ?? Self.credentials(plan.login, url, environment)
+            let endpoint = try RemoteEndpoint(
+                url, credentials: credentials, metrics: metrics, allowInsecure: plan.allowsInsecure, tls: plan.tls,
+                proxies: plan.proxies, obstacle: { [tunnel = plan.tunnel] in tunnel?.obstacle() })
+            return (endpoint, url, credentials)
+        }
+        guard let first = places.first else { throw ConfigurationError.notAnAddress }
+        endpoints = places.map(\.endpoint)
+        (context, tunnel) = (plan.context, plan.tunnel)
+        lock = Lock(
+            name: context?.name ?? first.url.host,
+            isLoopback: tunnel == nil && places.allSatisfy { plan.proxies.isThisMachine($0.url.hostName) },
+            locked: context?.isLocked)
+        amqp = try Problem.reading(plan.amqpName) {
+            try AMQPAddresses(
+                plan.amqpURLs, beside: places, allowsInsecure: plan.allowsInsecure, tls: plan.tls, proxies: plan.proxies
+            )
+        }
+    }
+
+    /// Opens a context while the console is on the screen. The options of the command line, `WARREN_USER` and
+    /// `WARREN_PASSWORD` are not used: they were meant for the broker that the console started on.
+    package init(opening context: Context, login: Login? = nil) async throws {
+        var plan = Plan(context, environment: [:])
+        plan.login = login
+        plan.tunnel = try await Tunnel.open(context)
+        if login == nil {
+            plan.password = try await context.password?.readInBackground(
+                environment: ProcessInfo.processInfo.environment)
+        }
+        do {
+            try self.init(plan)
+        } catch ConfigurationError.insecure(let address) {
+            throw Problem(
+                description: "\(address) would show the password to the network; use https, or add insecure: true")
+        }
+    }
+
+    package var origin: MessageMover.Origin { amqp.named.isEmpty ? .listeners : .user }
+
+    /// What the broker's mutes and copies are filed under: its context, or its first address.
+    package var name: String { context?.name ?? endpoints.map(\.address).min() ?? "" }
+
+    /// Why a command must not change the broker; nil if it may. `unlock` has the names that the user has given.
+    package func refusal(unlock: [String]) -> String? {
+        if let context, context.isReadOnly { return "the context \(context.name) is read-only" }
+        return lock.isClosed(at: .zero) && !unlock.contains(lock.name)
+            ? "\(lock.name) is locked; add --unlock \(lock.name)" : nil
+    }
+
+    /// Moves messages over AMQP alone.
+    package var mover: MessageMover { MessageMover(origin: origin, addresses: amqp.find) }
+
+    /// The addresses of a mover, once they are shown to reach this broker.
+    package func prove(_ mover: MessageMover, in vhost: String?) async throws(EndpointError) -> [AMQPURI] {
+        // If no endpoint answers, the proof says so.
+        let place = (try? await RemoteEndpoint.firstOverview(of: endpoints).place) ?? 0
+        return try await mover.provenAddresses(in: vhost, at: endpoints[place])
+    }
+
+    private static func credentials(_ typed: Login?, _ url: EndpointURL, _ environment: [String: String]) throws
+        -> Credentials
+    {
+        if let typed { return Credentials(user: typed.user, password: typed.password) }
+        do {
+            return try Credentials(for: url, environment: environment)
+        } catch .passwordMissing(let user) {
+            throw PasswordMissing(user: user)
+        }
+    }
+
+    private static func token(from source: PasswordSource, first: String?) -> BearerToken {
+        let first = Mutex(first)
+        return BearerToken {
+            if let token = first.withLock({ $0.take() }) { return token }
+            return try await source.readInBackground(.token, environment: ProcessInfo.processInfo.environment)
+        }
+    }
+
+}
+
+extension RemoteEndpoint {
+    /// Returns as soon as a broker has accepted the login. While a node is silent, RabbitMQ gives no overview for a minute.
+    fileprivate func knock() async throws {
+        try await withThrowingTaskGroup(of: Bool.self) { group in
+            defer { group.cancelAll() }
+            group.addTask {
+                _ = try await self.capabilities()
+                return true
+            }
+            group.addTask {
+                try await Task.sleep(for: .milliseconds(500))
+                // If this fails, the other request says why.
+                return (try? await self.identity()) != nil
+            }
+            while try await group.next() == false {}
+        }
+    }
+}

@@ -1,0 +1,30 @@
+extension Action {
+    /// Every action, once.
+    static let all: [Action] = {
+        var seen: Set<Action> = []
+        return KeyScope.all.flatMap(\.actions).filter { seen.insert($0).inserted }
+    }()
+
+    static func named(_ name: String) -> Action? { all.first { $0.name == name } }
+
+    /// The action that opens a panel.
+    static func show(_ panel: PanelID) -> Action {
+        Action(
+            name: panel.name, defaultKeys: panel.key.map { [$0] } ?? [], label: panel.name,
+            description: panel.type.title.summary,
+            scope: .everywhere, group: .view, needs: panel.needs, footerRank: 9,
+            naming: panel.listing == nil ? .none : .object)
+    }
+
+    /// Where it applies.
+    var places: [KeyScope] { KeyScope.all.filter { $0.offers(self) } }
+
+    /// The panels whose objects its command takes by name.
+    var namedIn: [PanelID] {
+        switch naming {
+        case .none: []
+        case .target: PanelID.allCases.filter { $0 != .diagnosis && KeyScope.detail($0).offers(self) }
+        case .object: PanelID.allCases.filter { $0.name == name }
+        }
+    }
+}

@@ -1,0 +1,69 @@
+import WarrenRecording
+
+extension ConsoleState {
+    /// Carries out an action that has no code of its own.
+    mutating func performCommon(_ action: Action) -> [Effect] {
+        if let step = action.step { return move(step) }
+        if let panel = PanelID(rawValue: action.name) {
+            self[panel].opened = nil
+            return show(panel)
+        }
+        switch action {
+        case .open: return openSelected()
+        case .back: return back()
+        case .lastView: return trail.last.map { show($0) } ?? []
+        case .columnsLeft, .columnsRight: scrollColumns(action == .columnsLeft ? -1 : 1)
+        case .nextPane, .previousPane: turnPane(action == .nextPane ? 1 : -1)
+        case .filter: dialog = FilterPrompt(field: TextField(text: list.filter))
+        case .problemsOnly:
+            list.problemsOnly.toggle()
+            updateRows()
+        case .mark:
+            list.toggleMark()
+            list.move(by: 1)
+        case .markRange: list.markRange()
+        case .markAll: list.markAll()
+        case .invertMarks: list.invertMarks()
+        case .sortMenu: dialog = ChoiceMenu.sortOrders(self)
+        case .sortLeft, .sortRight: return sort(towards: action == .sortLeft ? -1 : 1)
+        case .sortInvert: return invertSort()
+        case .allColumns:
+            showsAllColumns.toggle()
+            status = .note(showsAllColumns ? "all columns; ←→ scroll them" : "only the most important columns")
+        case .chooseColumns: dialog = ColumnMenu(self)
+        case .follow: toggleFollowing()
+        case .pickVhost: dialog = ChoiceMenu.vhosts(self)
+        case .allVhosts: return pick(vhost: nil)
+        case .undo: askUndo()
+        case .stopMove: return stopActivity()
+        case .pause:
+            playback?.isPlaying.toggle()
+            return leavePast() ? [] : [.monitor(.pause(!monitor.isPaused))]
+        case .past, .future: travel(action == .past ? -1 : 1)
+        case .faster: playback?.speedUp()
+        case .savePast: return savePast()
+        case .copy: return copyName()
+        case .export: return export()
+        case .refresh: return [.monitor(.refresh)]
+        case .interval: return [nextInterval()]
+        case .panels: dialog = ActionMenu.panels(self)
+        case .actions: dialog = ActionMenu.onSelection(self)
+        case .command: dialog = CommandPrompt(history: commandHistory)
+        case .nextTheme: nextTheme()
+        case .redraw: return [.redraw]
+        case .suspend: return leave(.suspend)
+        case .help: dialog = HelpScreen()
+        case .quit: return leave(.quit)
+        default: assertionFailure("the action \(action.name) has no code")
+        }
+        return []
+    }
+
+    private mutating func savePast() -> [Effect] {
+        var past = past
+        past.close()
+        guard let first = past.moments.first?.state else { return refuse("The broker has not answered yet.") }
+        let events = self[EventsPanel.self].events.filter { $0.time >= first.wallClock }
+        return [.save(SavePast(past: past, events: events, broker: brokerName))]
+    }
+}

@@ -1,0 +1,39 @@
+import WarrenRecording
+
+extension ConsoleState {
+    /// The panels of features that this broker lacks. Tabs, menus, the help and completions leave them out; their keys
+    /// and commands still say why.
+    var hiddenPanels: [PanelID] {
+        PanelID.allCases.filter { $0 != panel && $0.needs.contains { $0.isFeature && $0.refusal(self) != nil } }
+    }
+
+    /// The actions of this place, without those that open a hidden panel.
+    var shownActions: [Action] {
+        let hidden = Set(hiddenPanels.map(\.name))
+        return keyScope.actions.filter { !hidden.contains($0.name) }
+    }
+
+    /// Why an action cannot be done now on the selected object; `nil` if it can.
+    package func refusal(of action: Action) -> String? {
+        refusal(ofAnyPlace: action) ?? panel.type.refusal(of: action.standIn(self) ?? action, self)
+            ?? (keyScope.offers(action) ? nil : "not available in \(keyScope.title)")
+    }
+
+    /// The same for a command that names its object, and so works in every place.
+    package func refusal(ofAnyPlace action: Action) -> String? {
+        let action = action.standIn(self) ?? action
+        if action.isDangerous, let refusal = writeGuard.refusal(at: now) { return refusal }
+        if action.isDangerous, past.shownTime != nil {
+            return "old data is shown; press \(keyName(of: .pause)) for live data"
+        }
+        if let refusal = majorityRefusal(of: action) { return refusal }
+        if action == .stopMove, activities.isEmpty, unknownResults.isEmpty {
+            return "no move, tail or drill is running"
+        }
+        if action == .undo, undoable.isEmpty {
+            return "nothing to undo; \(keyName(of: .copies)) lists the copies of messages"
+        }
+        for need in action.needs { if let reason = need.refusal(self) { return reason } }
+        return nil
+    }
+}

@@ -1,0 +1,93 @@
+import WarrenChanges
+import WarrenMessagesModel
+
+/// Several changes that are sent one after the other.
+struct BulkRun: Sendable {
+    let verb: String
+    let total: Int
+    /// The undo that the run carries out; nil if it is no undo.
+    let undo: Undo?
+    /// The changes not sent yet.
+    var waiting: ArraySlice<Mutation>
+    /// The change that was sent last. Results of other changes do not belong to this run.
+    var sent: Mutation?
+    var done = 0
+    var removed = 0
+    var failed = 0
+    var firstError: String?
+    /// What became of the messages that were saved or restored.
+    private var moved: (tally: MoveTally, order: MoveOrder)?
+    /// The number of changes that are not sent because the run was stopped.
+    private var dropped = 0
+    /// Why it was stopped; nil if the user did it.
+    private var stopReason: String?
+    /// False if the first step of an undo has failed.
+    private var isRestored = true
+
+    init(_ mutations: [Mutation], verb: String, undo: Undo?) {
+        self.verb = verb
+        self.undo = undo
+        total = mutations.count
+        waiting = mutations[...]
+    }
+
+    /// Records the result of one change.
+    mutating func record(_ result: Result<MutationResult, EndpointError>) {
+        done += 1
+        switch result {
+        case .success(.removed(let count)): removed = removed.addingReportingOverflow(count).partialValue
+        case .success(.moved(let tally, let order)) where tally.isComplete:
+            moved = (moved?.tally.followed(by: tally) ?? tally, order)
+        case .success(.moved(let tally, let order)):
+            (failed, firstError) = (
+                failed + 1, firstError ?? (undo == nil ? "\(order.from.name): " : "") + tally.words(order)
+            )
+            // The undo is offered again, and goes on where it has stopped.
+            isRestored = tally.nextLine == nil
+        case .success: break
+        case .failure(let error):
+            failed += 1
+            firstError = firstError ?? error.message
+            // Each further change would wait as long, and might be carried out at any later time.
+            if error.leavesResultUnknown { stop(because: "the last result is unknown") }
+            // The object was not restored. If another object has its name now, the next steps must not change that one.
+            if undo != nil, done == 1 || sent?.job != nil {
+                isRestored = false
+                stop()
+            }
+        }
+    }
+
+    /// The undo, once it has restored its object and all its steps were sent.
+    var completedUndo: Undo? { done == total && isRestored ? undo : nil }
+
+    /// Drops the changes that were not sent. The one in flight still ends.
+    mutating func stop(because reason: String? = nil) {
+        dropped += waiting.count
+        waiting = []
+        stopReason = reason ?? stopReason
+    }
+
+    /// The progress, or at the end the result.
+    var status: StatusMessage {
+        let gone =
+            removed > 0
+            ? ", \(removed.grouped) messages deleted" : moved.map { ", " + $0.tally.words($0.order) } ?? ""
+        if dropped > 0 {
+            let errors = failed > 0 ? "\(failed) failed: \(firstError ?? "")" : nil
+            let reasons = [stopReason, errors].compactMap { $0 }
+            let end = "\(verb): stopped after \(total - dropped) of \(total)\(gone)"
+            return StatusMessage(
+                outcome: reasons.isEmpty ? .note : .failed, text: ([end] + reasons).joined(separator: "; "))
+        }
+        if !waiting.isEmpty || done < total {
+            let stop = waiting.isEmpty ? "" : "; esc stops it"
+            return StatusMessage(outcome: .pending, text: "\(verb): \(done) of \(total)\(gone)\(stop)")
+        }
+        guard failed > 0 else {
+            return StatusMessage(outcome: .accepted, text: "\(verb): \(total) of \(total) accepted\(gone)")
+        }
+        return StatusMessage(
+            outcome: .failed, text: "\(verb): \(failed) of \(total) failed\(gone): \(firstError ?? "")")
+    }
+}

@@ -1,0 +1,31 @@
+import WarrenReports
+
+extension Snapshot {
+    /// Asks all contexts at the same time, and draws the list of contexts at a size. A context that fails has a line
+    /// that says so.
+    package static func contexts(of directory: BrokerDirectory, settings: ConsoleSettings, size: Size) async -> Snapshot
+    {
+        var state = ConsoleState(settings: settings, monitor: MonitorState(endpoints: []), size: size, panel: .contexts)
+        state.isSnapshot = true
+        let start = ContinuousClock.now
+        await withTaskGroup(of: (String, Result<BrokerSummary, EndpointError>).self) { group in
+            for name in settings.contexts.map(\.name) {
+                group.addTask {
+                    var reader = BrokerSummaryReader()
+                    return (name, await directory.glance(at: name, with: &reader).map(\.glance))
+                }
+            }
+            for await (name, result) in group {
+                _ = state.update(.news([.glance(of: name, result)]), at: .now - start)
+            }
+        }
+        // Only the table: the header would be about one broker.
+        var canvas = Canvas(Size(columns: size.columns, rows: state.list.rows.count + 1), theme: state.theme)
+        let area = Rect(column: 0, row: 0, columns: canvas.size.columns, rows: canvas.size.rows)
+        ObjectListView.drawTable(state.list, state, in: area, offset: 0, selected: nil, &canvas)
+        let problems = state.contextList.lines.flatMap { line in
+            line.problems.map { " ! \(line.label.name): \($0.problem.sentence)".visible }
+        }
+        return Snapshot(state: state, text: ([canvas.frame.text] + problems).joined(separator: "\n"))
+    }
+}

@@ -1,0 +1,28 @@
+/// A dialog of the console itself. Setting ``ConsoleState/dialog`` opens it.
+protocol ConsoleDialog: Dialog {
+    /// Handles a key. The dialog stores its next value in the state, or closes itself.
+    func handle(_ key: Key, _ state: inout ConsoleState) -> [Effect]
+    /// Draws it on the whole screen, after everything else.
+    func draw(_ state: ConsoleState, _ canvas: inout Canvas)
+}
+
+extension ChoiceMenu {
+    static func vhosts(_ state: ConsoleState) -> ChoiceMenu {
+        let vhosts = [nil] + state.vhosts.map(Optional.some)
+        return ChoiceMenu(
+            title: "Vhost", verb: "show", key: "v", choices: vhosts.map { ($0 == nil ? "0" : " ", $0 ?? "all vhosts") },
+            cursor: vhosts.firstIndex(of: state.pageRequest.vhost) ?? 0,
+            choose: { place, _ in [.pickVhost(vhosts[place])] })
+    }
+
+    /// The orders of the open list; nil if the panel is no list.
+    static func sortOrders(_ state: ConsoleState) -> ChoiceMenu? {
+        guard let keys = state.panel.listing?.sortKeys, !keys.isEmpty else { return nil }
+        let order = state.wantedOrder
+        let mark = order?.isDescending == true ? "▼" : "▲"
+        return ChoiceMenu(
+            title: "Sort by", verb: "sort by it", key: "s",
+            choices: keys.enumerated().map { ($0 == order?.key ? mark : " ", $1.title) }, cursor: order?.key ?? 0,
+            choose: { key, _ in [.sort(byKey: key)] })
+    }
+}

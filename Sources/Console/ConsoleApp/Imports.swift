@@ -1,0 +1,2 @@
+@_exported public import WarrenAdminPanels
+@_exported public import WarrenOverviewPanels

@@ -1,2 +1,0 @@
-// Nearly every file of the console draws or formats with the kit, so it is imported once.
-@_exported public import WarrenConsoleKit

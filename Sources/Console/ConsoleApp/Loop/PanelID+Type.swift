@@ -1,0 +1,57 @@
+extension PanelID {
+    var type: any Panel.Type {
+        switch self {
+        case .overview: OverviewPanel.self
+        case .queues: QueuesPanel.self
+        case .exchanges: ExchangesPanel.self
+        case .connections: ConnectionsPanel.self
+        case .channels: ChannelsPanel.self
+        case .nodes: NodesPanel.self
+        case .failover: FailoverPanel.self
+        case .policies: PoliciesPanel.self
+        case .consumers: ConsumersPanel.self
+        case .users: UsersPanel.self
+        case .permissions: PermissionsPanel.self
+        case .vhosts: VhostsPanel.self
+        case .parameters: ParametersPanel.self
+        case .definitions: DefinitionsPanel.self
+        case .contexts: ContextsPanel.self
+        case .streams: StreamsPanel.self
+        case .messages: MessagesPanel.self
+        case .shovels: ShovelsPanel.self
+        case .federationLinks: FederationPanel.self
+        case .featureFlags: FeatureFlagsPanel.self
+        case .deprecatedFeatures: DeprecatedFeaturesPanel.self
+        case .diagnosis: DiagnosisPanel.self
+        case .audit: AuditPanel.self
+        case .drills: DrillsPanel.self
+        case .events: EventsPanel.self
+        }
+    }
+
+    static let inBackground = allCases.compactMap { $0.type as? any BackgroundPanel.Type }
+    private static let lists = Dictionary(
+        uniqueKeysWithValues: allCases.compactMap { both($0, $0.type as? any ListPanel.Type) })
+
+    var key: Key? { type.title.key }
+
+    /// Nil for a panel that is no list.
+    var list: (any ListPanel.Type)? { Self.lists[self] }
+
+    var listing: Listing? { list?.listing }
+
+    /// What the monitor polls while the panel is open. The header and other panels show the first three too.
+    var resources: Set<Resource> { type.polls.union([.overview, .nodes, .queues]) }
+
+    /// Whether a recording has its data.
+    var isRecorded: Bool {
+        [.overview, .queues, .exchanges, .connections, .channels, .nodes, .failover, .diagnosis, .events].contains(self)
+    }
+
+    /// What it takes to open the panel.
+    var needs: [Precondition] {
+        var live = Precondition { $0.isReplay ? "a recording does not have this" : nil }
+        live.isFeature = true
+        return (isRecorded ? [] : [live]) + type.needs
+    }
+}

@@ -1,0 +1,94 @@
+import WarrenChanges
+
+/// The only way in which a panel changes the console.
+extension ConsoleState {
+    /// Lets a panel change its own state, and carries out the effects that it returns. Nil if it returns nil.
+    mutating func run<Own: Panel>(_: Own.Type, _ body: (inout Own, any PanelContext) -> [PanelEffect]?) -> [Effect]? {
+        var own = self[Own.self]
+        let effects = body(&own, self)
+        self[Own.self] = own
+        return effects.map { apply($0) }
+    }
+
+    mutating func perform(_ action: Action, in type: (some Panel).Type) -> [Effect]? {
+        run(type) { $0.perform(action, $1) }
+    }
+
+    mutating func click(column: Int, row: Int, in type: (some Panel).Type) -> [Effect]? {
+        run(type) { $0.click(column: column, row: row, $1) }
+    }
+
+    mutating func afterEvent(in type: (some BackgroundPanel).Type) -> [Effect] { run(type) { $0.afterEvent($1) } ?? [] }
+
+    mutating func afterAnswer<Own: BackgroundPanel>(in _: Own.Type, hasSameLists: Bool) {
+        var own = self[Own.self]
+        own.afterAnswer(self, hasSameLists: hasSameLists)
+        self[Own.self] = own
+    }
+
+    mutating func apply(_ effects: [PanelEffect]) -> [Effect] {
+        // The panel may have used `newTicket`.
+        if !effects.isEmpty { _ = nextTicket() }
+        return effects.flatMap { apply($0) }
+    }
+
+    private mutating func apply(_ effect: PanelEffect) -> [Effect] {
+        switch effect {
+        case .update(let change):
+            let (own, effects) = change(self)
+            store(own)
+            return apply(effects)
+        case .status(let message): status = message
+        case .appendToStatus(let text): status?.text += text
+        case .dialog(let next?): dialog = next
+        case .dialog(nil): closeDialog()
+        case .form(let form): open(form)
+        case .confirm(let mutation): return confirm(mutation)
+        case .confirmAll(let question): ask(question)
+        case .send(let mutation): return send(mutation)
+        case .stop(let job): return [.stop(job)]
+        case .show(let panel): return show(panel)
+        case .open(let ref): return open(ref)
+        case .enter(let panel, let ref):
+            self[panel].opened = nil
+            let effects = show(panel, by: .intoObject)
+            return effects + (ref.map { list.select($0) ? [] : open($0) } ?? [])
+        case .reveal(let ref):
+            (self[ref.panel].opened, self[ref.panel].filter) = (nil, "")
+            defer { list.select(ref) }
+            return show(ref.panel)
+        case .travel(let time, let panel): return travel(to: time, orLater: true) ? show(panel) : []
+        case .perform(let action): return perform(action)
+        case .pickVhost(let vhost): return pick(vhost: vhost)
+        case .sort(let key): return sort(byKey: key)
+        case .switchContext(let name, let login): return switchContext(to: name, login: login)
+        case .reload(let panel?): updateList(of: panel)
+        case .reload(nil): updateRows()
+        case .reset(let panel):
+            self[panel] = ObjectList(panel, type: panel.list)
+            self[panel].order = nil
+            updateRows()
+        case .await(let ref, let panel): self[panel].awaited = ref
+        case .selectionMoved: selectedAt = now
+        case .monitor(let command): return [.monitor(command)]
+        case .request(let request): return [.request(AnyRequest(base: request))]
+        case .copy(let text): return [.copy(text)]
+        case .edit(let text, let isJSON): return [.edit(text, isJSON: isJSON)]
+        case .mute(let change):
+            var all = preferences.mutes ?? [:]
+            change(&all[brokerName, default: Mutes()])
+            preferences.mutes = all
+            updateRows()
+        case .addContext(let label): know(settings.contexts + [label])
+        }
+        return []
+    }
+
+    /// Takes over the list of contexts after one was added.
+    mutating func know(_ contexts: [ContextLabel]) {
+        guard contexts != settings.contexts else { return }
+        settings.contexts = contexts
+        self[ContextsPanel.self].extend(to: broker)
+        updateList(of: .contexts)
+    }
+}

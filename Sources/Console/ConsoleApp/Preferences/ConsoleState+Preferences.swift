@@ -1,0 +1,53 @@
+import WarrenChanges
+
+extension ConsoleState {
+    /// The indices of the columns that the user has chosen, with the column of the names; nil without a choice.
+    func chosenColumns(of panel: PanelID) -> [Int]? {
+        guard let titles = preferences.columns[panel.name], let columns = panel.listing?.columns else { return nil }
+        var seen: Set<Int> = []
+        let chosen = titles.compactMap { title in columns.firstIndex { $0.title == title } }
+            .filter { seen.insert($0).inserted }
+        return columns.indices.filter { columns[$0].isName && !seen.contains($0) } + chosen
+    }
+
+    mutating func choose(_ theme: Theme) { (self.theme, preferences.theme) = (theme, theme.name) }
+
+    /// Starts with the choices of an earlier console. A theme that the command line or the context names comes first.
+    mutating func restore(_ saved: Preferences) -> [Effect] {
+        preferences = saved
+        if !settings.themes.isFirstRequested,
+            let found = settings.themes.themes.first(where: { $0.name == saved.theme })
+        {
+            theme = found
+        }
+        updateProblems()
+        var effects: [Effect] = []
+        for panel in PanelID.allCases {
+            guard let order = saved.orders[panel.name], let listing = panel.listing,
+                let key = listing.sortKeys.firstIndex(where: { $0.title == order.by })
+            else { continue }
+            effects += setOrder(ListOrder(key: key, isDescending: order.descending), of: panel)
+        }
+        return effects
+    }
+
+    /// Starts with the saved preferences, or says why it cannot.
+    mutating func restore(from file: PreferencesFile) -> [Effect] {
+        do {
+            return restore(try file.load())
+        } catch {
+            status = StatusMessage(outcome: .failed, text: "Theme, columns and sort order are not restored: \(error)")
+            return []
+        }
+    }
+
+    /// Saves the preferences if they differ from earlier ones, or says why it cannot.
+    mutating func savePreferences(since old: Preferences, to file: PreferencesFile) {
+        guard preferences != old else { return }
+        do {
+            try file.save(changesFrom: old, to: preferences)
+        } catch {
+            status = StatusMessage(outcome: .failed, text: "This choice is not saved for the next start: \(error)")
+        }
+    }
+}

@@ -1,0 +1,29 @@
+import WarrenTerminal
+
+package typealias Phrase = (text: String, role: ThemeRole)
+
+extension Canvas {
+    /// Writes the phrases that fit before a column, with a gap between them. The first one is cut if necessary.
+    @discardableResult
+    package mutating func put(_ phrases: [Phrase], column: Int = 0, row: Int, end: Int? = nil, gap: Int = 2) -> Int {
+        var pen = column
+        for (place, phrase) in phrases.enumerated() where !phrase.text.isEmpty {
+            let room = (end ?? size.columns) - pen
+            guard place == 0 || TextWidth.of(phrase.text) <= room else { break }
+            pen += put(TextWidth.cutEnd(phrase.text, max(0, room)), phrase.role, column: pen, row: row) + gap
+        }
+        return pen
+    }
+
+    /// Says in place of rows why there are none.
+    package mutating func putEmpty(_ text: String, from row: Int = 0) {
+        for (line, words) in TextWidth.wrap(text, size.columns, limit: max(1, size.rows - row)).enumerated() {
+            put(words, .dim, column: 0, row: row + line)
+        }
+    }
+}
+
+extension Sequence {
+    /// The columns of the widest text.
+    package func widest(_ text: (Element) -> String) -> Int { map { TextWidth.of(text($0)) }.max() ?? 0 }
+}

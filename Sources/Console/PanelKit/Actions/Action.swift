@@ -1,0 +1,92 @@
+/// Something the user can do with a key or a command: its keys, texts, conditions and code. The footer, the help, the
+/// menu and the commands are derived from the actions.
+///
+/// A panel declares its own actions in its folder. Two actions are equal if their names are.
+package final class Action: Sendable {
+    /// Its name in key files and commands.
+    package let name: String
+    /// Its keys unless the key file names others; the first one is shown.
+    package let defaultKeys: [Key]
+    /// One or two words, for the footer.
+    package let label: String
+    /// One line, for the help.
+    package let description: String
+    /// Where it applies, besides the panels that name it.
+    package let scope: Scope
+    /// The heading under which the help lists it.
+    package let group: Group
+    /// Whether it changes the broker: a read-only console refuses it.
+    package let isDangerous: Bool
+    /// Whether a row must be selected.
+    package let needsSelection: Bool
+    /// Further conditions. If one is not met, the action is grey and its key tells why.
+    package let needs: [Precondition]
+    /// Its place in the footer, the smallest first; `nil` keeps it out.
+    package let footerRank: Int?
+    /// The panels whose objects its command takes by name: `:delete NAME`.
+    package let naming: Naming
+    /// The action that runs instead on the selected object, with its own conditions; nil if none does.
+    package let standIn: @Sendable (any PanelContext) -> Action?
+    /// How it moves a selection; nil if it moves none.
+    package let step: Step?
+    /// Does it, after the console has checked the conditions. Nil for the actions that the console carries out itself.
+    package let run: (@Sendable (any PanelContext) -> [PanelEffect])?
+
+    package init(
+        name: String, defaultKeys: [Key], label: String, description: String, scope: Scope = .panelsThatNameIt,
+        group: Group, isDangerous: Bool = false, needsSelection: Bool = false, needs: [Precondition] = [],
+        footerRank: Int? = nil, naming: Naming = .none,
+        standIn: @escaping @Sendable (any PanelContext) -> Action? = { _ in nil },
+        step: Step? = nil, run: (@Sendable (any PanelContext) -> [PanelEffect])? = nil
+    ) {
+        (self.name, self.defaultKeys, self.label, self.description) = (name, defaultKeys, label, description)
+        (self.scope, self.group, self.isDangerous, self.needsSelection) = (scope, group, isDangerous, needsSelection)
+        (self.needs, self.footerRank, self.naming, self.step) = (needs, footerRank, naming, step)
+        self.standIn = standIn
+        self.run = run
+    }
+
+    /// The places of an action that is not a panel's own.
+    package enum Scope: Sendable { case panelsThatNameIt, everywhere, lists, details, listsAndDetails }
+
+    /// Which objects a command can name.
+    package enum Naming: Sendable {
+        case none
+        /// The command opens the object, then runs the action on it.
+        case target
+        /// The command only opens an object of the panel that has the action's name.
+        case object
+    }
+
+    /// The headings of the help.
+    package enum Group: String, CaseIterable, Sendable {
+        case view = "View"
+        case move = "Move"
+        case list = "List"
+        case change = "Change the broker"
+        case console = "Console"
+    }
+
+    /// A movement of the selection.
+    package enum Step: Sendable {
+        case up, down, pageUp, pageDown, first, last
+
+        /// The number of lines in a window of some height; negative for up.
+        package func lines(height: Int) -> Int {
+            switch self {
+            case .up: -1
+            case .down: 1
+            case .pageUp: -max(1, height - 1)
+            case .pageDown: max(1, height - 1)
+            case .first: -Int(Int32.max)
+            case .last: Int(Int32.max)
+            }
+        }
+    }
+}
+
+extension Action: Hashable {
+    package static func == (left: Action, right: Action) -> Bool { left.name == right.name }
+
+    package func hash(into hasher: inout Hasher) { hasher.combine(name) }
+}

@@ -1,0 +1,61 @@
+package import WarrenChanges
+
+/// What a change would affect, read from the broker shortly before the user confirms it.
+package struct BlastRadius: Sendable {
+    /// Above this number of messages, the user must type the queue's name.
+    package static let typedNameLimit = 10_000
+    /// Older figures cannot be confirmed: a queue may have filled since.
+    package static let maxAge: Duration = .seconds(60)
+
+    /// How many messages the change destroys; nil if the broker does not provide the number.
+    package var lostMessages: Int?
+    /// Whether the user must type the object's name, however few messages are lost.
+    package var needsTypedName: Bool
+    /// Whether the broker accepts the conditions among the ``Mutation/options`` for this object.
+    package var allowsOptions: Bool
+    /// How to undo the change; nil if that is not possible.
+    package var undo: Undo?
+    /// What the change does to other objects and their messages.
+    package var effects: SideEffects
+    /// What may be lost, delayed or duplicated, in whole sentences.
+    package var warnings: [String]
+    /// When it was read, in the monitor's time.
+    package var readAt: Duration
+    /// How much older the broker's own statistics may be.
+    package var statisticsInterval: Duration
+    /// What the change will do, in whole sentences. `age` tells how old the figures are.
+    package let describe: @Sendable (_ age: String) -> [String]
+
+    package init(
+        lostMessages: Int? = 0, needsTypedName: Bool = false, allowsOptions: Bool = false, undo: Undo? = nil,
+        effects: SideEffects = SideEffects.empty, warnings: [String] = [], readAt: Duration = .zero,
+        statisticsInterval: Duration = .zero, describe: @escaping @Sendable (_ age: String) -> [String]
+    ) {
+        (self.lostMessages, self.needsTypedName, self.allowsOptions, self.undo) = (
+            lostMessages, needsTypedName, allowsOptions, undo
+        )
+        (self.effects, self.warnings, self.readAt, self.statisticsInterval) = (
+            effects, warnings, readAt, statisticsInterval
+        )
+        self.describe = describe
+    }
+
+    /// What the change will do, with the age of the figures at a time.
+    package func phrases(at now: Duration) -> [Phrase] {
+        let age = "\(Figures.age(max(.zero, now - readAt))) old"
+        let lag = statisticsInterval > .zero ? ", statistics update every \(Figures.age(statisticsInterval))" : ""
+        let own = describe(age + lag).map { (text: $0, role: ThemeRole.text) }
+        // A low screen cuts the last sentences, and the side effects are what the user does not expect.
+        return own.prefix(1) + unexpected + own.dropFirst()
+    }
+
+    package func sentences(at now: Duration) -> [String] { phrases(at: now).map(\.text) }
+
+    /// The warnings and the side effects.
+    var unexpected: [Phrase] { warnings.map { ($0, .warning) } + effects.sentences.map { ($0, .text) } }
+
+    /// Whether the change and its side effects destroy many messages; nil if the broker does not provide the number.
+    var losesManyMessages: Bool? {
+        lostMessages.map { [$0, effects.lostMessages].saturatedSum > Self.typedNameLimit }
+    }
+}

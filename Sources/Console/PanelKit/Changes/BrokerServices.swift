@@ -1,0 +1,47 @@
+package import WarrenChanges
+package import WarrenDrillModel
+package import WarrenMessagesModel
+
+/// What a mutation or a request can use on one broker.
+package struct BrokerServices: Sendable {
+    package let endpoint: PollingClient.Endpoint
+    /// Runs the probe.
+    package let monitor: PollingClient
+    /// The two AMQP clients; nil if no AMQP address is known.
+    package var probe: (any ConfirmProbing)?
+    package var mover: (any MessageMoving)?
+    /// Reads the definitions of another broker; nil if this console cannot reach one.
+    package var otherBrokers: OtherBroker.Reader?
+    /// Reports the figures of a context again and again, until the task is cancelled.
+    package var watchContext: Watch
+    /// Run drills on this broker, and on a throw-away cluster.
+    package var drills: (here: (any DrillRunning)?, apart: (any DrillRunning)?)
+    package var workers: Workers
+    /// Receives progress and answers.
+    package var post: @Sendable ([PanelEffect]) -> Void
+
+    package init(
+        endpoint: PollingClient.Endpoint, monitor: PollingClient, probe: (any ConfirmProbing)? = nil,
+        mover: (any MessageMoving)? = nil, otherBrokers: OtherBroker.Reader? = nil,
+        watchContext: @escaping Watch = { _, _ in },
+        drills: (here: (any DrillRunning)?, apart: (any DrillRunning)?) = (nil, nil), workers: Workers = Workers(),
+        post: @escaping @Sendable ([PanelEffect]) -> Void = { _ in }
+    ) {
+        (self.endpoint, self.monitor, self.probe, self.mover) = (endpoint, monitor, probe, mover)
+        (self.otherBrokers, self.watchContext, self.drills, self.workers) = (
+            otherBrokers, watchContext, drills, workers
+        )
+        self.post = post
+    }
+
+    package typealias Watch =
+        @Sendable (_ name: String, _ report: @Sendable (Result<BrokerSummary, EndpointError>) -> Void) async -> Void
+
+    package func worker<Kind: Worker>(_ type: Kind.Type) -> Kind { workers.worker(type, self) }
+
+    /// The endpoint as a type with an optional feature. Throws if it does not have the feature.
+    package func endpoint<Feature>(as _: Feature.Type) throws(EndpointError) -> Feature {
+        if let able = endpoint as? Feature { return able }
+        throw .notBegun("the change", reason: "the endpoint cannot do it")
+    }
+}

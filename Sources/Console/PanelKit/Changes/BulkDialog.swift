@@ -1,0 +1,115 @@
+import WarrenMessagesModel
+
+/// The confirmation of several changes at once: what they hit together, with the numbers from the list.
+package struct BulkDialog: Sendable {
+    package enum Focus: Hashable, Sendable { case cancel, field, confirm, option }
+
+    /// The changes with their words.
+    package struct Variant: Sendable {
+        package let mutations: [Mutation]
+        /// Why the number of queues must be typed; nil if a key is enough.
+        package var typingReason: String?
+        /// Reads the side effects and warnings of all changes together; nil if they have none.
+        package var read: (@Sendable (any Inspecting) async throws(EndpointError) -> BlastRadius)?
+        /// What the changes do, for the age of the figures as text.
+        package let words: @Sendable (_ age: String) -> [String]
+
+        package init(
+            mutations: [Mutation], typingReason: String? = nil,
+            read: (@Sendable (any Inspecting) async throws(EndpointError) -> BlastRadius)? = nil,
+            words: @escaping @Sendable (_ age: String) -> [String]
+        ) { (self.mutations, self.typingReason, self.read, self.words) = (mutations, typingReason, read, words) }
+    }
+
+    package let title: String
+    package let button: String
+    package private(set) var variant: Variant
+    /// What the switch "keep a copy" changes to; nil if there is no such switch.
+    package private(set) var alternative: Variant?
+    package private(set) var keepsCopies = false
+    /// One line for each object. They come last, because there may be many.
+    package var objects: [String] = []
+    /// When the figures in the words were listed; nil if there are none.
+    private let listedAt: Duration?
+    /// The undo that these changes carry out; nil if they are no undo.
+    package let undo: Undo?
+    package let openedAt: Duration
+    /// The request for ``Variant/read``; nil until it is sent.
+    package var ticket: Ticket?
+    package var lookup: ConfirmDialog.Lookup
+    package private(set) var focus = Focus.cancel
+    package private(set) var field = TextField()
+
+    package init(
+        _ title: String, button: String, _ variant: Variant, keepingCopies alternative: Variant? = nil,
+        undo: Undo? = nil,
+        listedAt: Duration? = nil, at now: Duration
+    ) {
+        (self.title, self.button, self.variant, self.alternative) = (title, button, variant, alternative)
+        (self.undo, self.listedAt, openedAt) = (undo, listedAt, now)
+        lookup = variant.firstLookup
+    }
+
+    package var mutations: [Mutation] { variant.mutations }
+    package var typingReason: String? { variant.typingReason }
+    package var takesYes: Bool { typingReason == nil }
+
+    package var canConfirm: Bool {
+        guard case .known = lookup else { return false }
+        return typingReason == nil || field.text == "\(mutations.count)"
+    }
+
+    /// What the changes do, in whole sentences.
+    package func phrases(at now: Duration) -> [Phrase] {
+        let read: [Phrase] =
+            switch lookup {
+            case .pending: [("Reading what goes with them …", .text)]
+            case .known(let radius): radius.unexpected + radius.describe("").map { ($0, .text) }
+            case .failed(let error): [("What goes with them is not known: \(error.message)", .text)]
+            }
+        return variant.words(Figures.age(age(at: now))).map { ($0, .text) } + read
+    }
+
+    package func sentences(at now: Duration) -> [String] { phrases(at: now).map(\.text) }
+
+    /// The age of the figures; nil if there are none.
+    private func age(at now: Duration) -> Duration? { listedAt.map { max(.zero, now - $0) } }
+
+    /// Whether the figures are too old to decide by.
+    package func isOutdated(at now: Duration) -> Bool { age(at: now).map { $0 > BlastRadius.maxAge } ?? false }
+
+    private var stops: [Focus] {
+        (typingReason == nil ? [.cancel, .confirm] : [.cancel, .field, .confirm])
+            + (alternative == nil ? [] : [.option])
+    }
+
+    /// Handles a key.
+    package mutating func press(_ key: Key, at now: Duration) -> ConfirmDialog.Outcome {
+        switch (key, focus) {
+        case (.escape, _), (.control("c"), _): return .cancelled
+        case (.enter, _) where now - openedAt < .confirmDelay: return .stays
+        case (.enter, .cancel): return .cancelled
+        case (.tab, _), (.down, _), (.right, .cancel): move(1)
+        case (.backTab, _), (.up, _), (.left, .confirm): move(-1)
+        case (" ", .option), (.enter, .option):
+            guard let other = alternative else { break }
+            (variant, alternative, keepsCopies) = (other, variant, !keepsCopies)
+            (ticket, lookup, field) = (nil, other.firstLookup, TextField())
+        case (.enter, _): return canConfirm ? .confirmed : .stays
+        case ("y", _) where takesYes: return now - openedAt >= .confirmDelay && canConfirm ? .confirmed : .stays
+        case ("n", _) where takesYes: return .cancelled
+        case (_, .field): field.handle(key)
+        default: break
+        }
+        return .stays
+    }
+
+    private mutating func move(_ step: Int) {
+        let place = stops.firstIndex(of: focus) ?? 0
+        focus = stops[(place + step + stops.count) % stops.count]
+    }
+}
+
+extension BulkDialog.Variant {
+    fileprivate var firstLookup: ConfirmDialog.Lookup { read == nil ? .known(BlastRadius { _ in [] }) : .pending }
+}

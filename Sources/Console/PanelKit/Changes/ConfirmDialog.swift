@@ -1,0 +1,189 @@
+import WarrenChanges
+
+/// The dialog that confirms a change.
+///
+/// The focus starts on Cancel, so `y`, or Tab and Enter, confirm. If many messages would be lost, the user must type
+/// the queue's name. Neither pasted text nor the key that opened the dialog confirms (`Duration.confirmDelay`).
+package struct ConfirmDialog: Sendable {
+    /// If the object was read longer ago than this, it is read again.
+    static let maxRadiusAge: Duration = .seconds(5)
+
+    /// What can have the focus.
+    package enum Focus: Hashable, Sendable { case cancel, option(Int), name, confirm }
+
+    /// Why the name must be typed: many messages would be lost, their number is unknown, or the change always asks.
+    package enum TypingReason: Hashable, Sendable { case manyMessages, unknown, always }
+
+    /// What is known of the object.
+    package enum Lookup: Sendable {
+        /// It is being read.
+        case pending
+        /// It was read.
+        case known(BlastRadius)
+        /// It could not be read: nothing can be confirmed.
+        case failed(EndpointError)
+
+        package init(_ result: Result<BlastRadius, EndpointError>) {
+            switch result {
+            case .success(let radius): self = .known(radius)
+            case .failure(let error): self = .failed(error)
+            }
+        }
+    }
+
+    /// The change to confirm.
+    package private(set) var mutation: Mutation
+    /// When the dialog appeared.
+    package let openedAt: Duration
+    /// Identifies the request that reads the object.
+    package var ticket: Ticket
+    package private(set) var lookup = Lookup.pending
+    private(set) var isReadingAgain = false
+    /// Whether a switch has replaced the change, and the object has not been read again since.
+    private var isSwitched = false
+    package private(set) var focus = Focus.cancel
+    package private(set) var typedName = TextField()
+    /// Why the name must be typed. A number that falls later does not change this; an unknown number that turns out to
+    /// be small does.
+    package private(set) var typingReason: TypingReason?
+    /// Whether to tell the user that pasted text is refused.
+    package private(set) var refusedPaste = false
+
+    package init(_ mutation: Mutation, at now: Duration, ticket: Ticket) {
+        self.mutation = mutation
+        openedAt = now
+        self.ticket = ticket
+    }
+
+    /// The switches that the dialog shows.
+    package var options: [Mutation.Option] {
+        guard case .known(let radius) = lookup else {
+            return isSwitched ? mutation.options.filter { !$0.isCondition } : []
+        }
+        return mutation.options.filter { radius.allowsOptions || !$0.isCondition }
+    }
+
+    /// The change to send, with the way to undo it.
+    package var confirmed: Mutation {
+        var confirmed = mutation
+        if case .known(let radius) = lookup { confirmed.undo = radius.undo }
+        return confirmed
+    }
+
+    /// What can have the focus now, in the order of Tab.
+    package var stops: [Focus] {
+        var stops: [Focus] = [.cancel]
+        if case .failed = lookup { return stops }
+        if typingReason != nil { stops.append(.name) }
+        stops.append(.confirm)
+        return stops + options.indices.map(Focus.option)
+    }
+
+    /// Whether `y` confirms. Once the user has begun to type a name, `y` is a letter of that name.
+    package var takesYes: Bool { typingReason == nil && typedName.text.isEmpty && stops.contains(.confirm) }
+
+    /// Whether the change can be confirmed now.
+    package var canConfirm: Bool {
+        guard case .known = lookup else { return false }
+        // Ignore control characters in the queue's name, because they cannot be typed.
+        let name = String(mutation.target.name.unicodeScalars.filter { $0.properties.generalCategory != .control })
+        return typingReason == nil || typedName.text == name
+    }
+
+    /// Whether the reading is too old to decide by, as after the computer has slept. It is being read again then.
+    private func isOutdated(at now: Duration) -> Bool {
+        if case .known(let radius) = lookup { now - radius.readAt > BlastRadius.maxAge } else { false }
+    }
+
+    /// Whether the dialog was opened only to look for side effects, and the first reading has found none.
+    package func isNeedless(after result: Result<BlastRadius, EndpointError>) -> Bool {
+        guard mutation.asksOnSideEffects, case .pending = lookup, case .success(let radius) = result else {
+            return false
+        }
+        return radius.effects.isEmpty && radius.warnings.isEmpty && !radius.needsTypedName
+    }
+
+    /// The object was read.
+    package mutating func read(_ result: Result<BlastRadius, EndpointError>) {
+        isReadingAgain = false
+        switch result {
+        case .success(let radius):
+            lookup = .known(radius)
+            if isSwitched, case .option = focus { focus = .option(options.count - 1) }
+            isSwitched = false
+            let before = typingReason
+            switch radius.losesManyMessages {
+            case _ where radius.needsTypedName: typingReason = .always
+            case true?: typingReason = .manyMessages
+            case nil: typingReason = typingReason ?? .unknown
+            case false?: if typingReason == .unknown { typingReason = nil }
+            }
+            // The user pressed Tab before the object was read: focus the name, which must be typed first.
+            if before == nil, typingReason != nil, focus == .confirm { focus = .name }
+            if typingReason == nil, focus == .name { focus = .cancel }
+        case .failure(let error):
+            (lookup, focus, isSwitched) = (.failed(error), .cancel, false)
+        }
+    }
+
+    /// Whether the object should be read again. If so, the request counts as in flight from then on.
+    package mutating func wantsReading(at now: Duration, as ticket: Ticket) -> Bool {
+        let isOld = if case .known(let radius) = lookup { now - radius.readAt > Self.maxRadiusAge } else { isSwitched }
+        guard isOld, !isReadingAgain else { return false }
+        isReadingAgain = true
+        self.ticket = ticket
+        return true
+    }
+
+    /// The result of a key.
+    package enum Outcome: Hashable { case stays, cancelled, confirmed }
+
+    /// Handles a key.
+    package mutating func press(_ key: Key, at now: Duration) -> Outcome {
+        refusedPaste = false
+        switch (key, focus) {
+        case (.escape, _), (.control("c"), _): return .cancelled
+        case (.tab, _), (.down, _): move(1)
+        case (.backTab, _), (.up, _): move(-1)
+        case (.enter, .cancel), (.enter, .confirm), (.enter, .name):
+            guard now - openedAt >= .confirmDelay else { return .stays }
+            if focus == .cancel { return .cancelled }
+            return canConfirm && !isOutdated(at: now) ? .confirmed : .stays
+        case ("y", _) where takesYes:
+            return now - openedAt >= .confirmDelay && canConfirm && !isOutdated(at: now) ? .confirmed : .stays
+        case ("n", _) where takesYes: return .cancelled
+        case (_, .name): typedName.handle(key)
+        // The dialog asks for the name while the focus is still on Cancel.
+        case (.character, .cancel) where stops.contains(.name) && now - openedAt >= .confirmDelay:
+            focus = .name
+            typedName.handle(key)
+        case (.right, .cancel), (.left, .confirm): move(focus == .cancel ? 1 : -1)
+        case (" ", .option(let index)), (.enter, .option(let index)):
+            guard options.indices.contains(index) else { break }
+            let option = options[index]
+            mutation = option.toggled()
+            if option.isCondition { break }
+            (lookup, typingReason, typedName, focus) = (.pending, nil, TextField(), .option(0))
+            (isSwitched, isReadingAgain) = (true, false)
+        default: break
+        }
+        return .stays
+    }
+
+    /// Refuses a pasted text.
+    package mutating func paste(_ line: String) { refusedPaste = true }
+
+    private mutating func move(_ step: Int) {
+        let stops = stops
+        let place = stops.firstIndex(of: focus) ?? 0
+        focus = stops[(place + step + stops.count) % stops.count]
+    }
+
+}
+
+/// Identifies a request of the console, so that its answer reaches the dialog that sent it.
+package struct Ticket: Hashable, Sendable {
+    package var number: Int
+
+    package init(number: Int) { self.number = number }
+}

@@ -1,0 +1,60 @@
+import WarrenChanges
+
+/// The state of the broker that shows that a change was carried out.
+package enum Evidence: Sendable {
+    case queue(QueueID, exists: Bool)
+    case emptyQueue(QueueID)
+    case member(of: QueueID, node: String, exists: Bool)
+    case exchange(ObjectID, exists: Bool)
+    case binding(BindingInfo)
+    case policy(PolicyInfo)
+    case setting(Setting)
+    case user(String)
+    case vhost(String)
+    /// The confirmation no longer finds the object.
+    case targetIsGone
+}
+
+extension Mutation {
+    /// Whether the broker shows the change. Nil if it cannot tell or does not answer: the console asks again.
+    package func isDone(at endpoint: any Inspecting) async -> Bool? {
+        do throws(EndpointError) {
+            return try await readEvidence(at: endpoint)
+        } catch {
+            guard case .notFound = error, case .targetIsGone? = evidence else { return nil }
+            return true
+        }
+    }
+
+    private func readEvidence(at endpoint: any Inspecting) async throws(EndpointError) -> Bool? {
+        switch evidence {
+        case nil: return nil
+        case .queue(let id, let exists):
+            let queue = try await endpoint.existingQueue(id)
+            return queue?.isDown == true ? nil : (queue != nil) == exists
+        case .emptyQueue(let id):
+            // Messages prove nothing: they may have come after the purge.
+            let queue = try await endpoint.queue(vhost: id.vhost, name: id.name)
+            return !queue.isDown && queue.messagesReady == 0 ? true : nil
+        case .member(let id, let node, let exists):
+            let queue = try await endpoint.queue(vhost: id.vhost, name: id.name)
+            return queue.isDown ? nil : queue.members.map { $0.contains(node) == exists }
+        case .exchange(let id, let exists):
+            return try await endpoint.everyExchange(vhost: id.vhost).contains { $0.id == id } == exists
+        case .binding(let binding):
+            return try await endpoint.bindings(binding.destinationScope).contains {
+                $0.source === binding.source && $0.routingKey === binding.routingKey
+                    && $0.arguments == binding.arguments
+            }
+        case .policy(let policy): return try await endpoint.allPolicies(vhost: policy.vhost).contains(policy)
+        case .setting(let setting):
+            let id = setting.id
+            return try await endpoint.configuring.settings([id.kind], vhost: id.vhost, name: id.name).contains(setting)
+        case .user(let name): return try await !endpoint.configuring.settings([.user], vhost: nil, name: name).isEmpty
+        case .vhost(let name): return try await endpoint.vhosts().contains { $0.name === name }
+        case .targetIsGone:
+            _ = try await readBlastRadius(endpoint)
+            return false
+        }
+    }
+}

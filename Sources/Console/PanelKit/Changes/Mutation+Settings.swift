@@ -1,0 +1,116 @@
+import WarrenChanges
+
+// What the panels of users, permissions, vhosts, parameters and definitions share.
+
+extension Mutation {
+    /// Removes one setting, after a confirmation with what `read` finds.
+    package static func clear(
+        _ noun: String, _ id: Setting.ID, title: String? = nil,
+        read: @escaping @Sendable (any Inspecting) async throws(EndpointError) -> BlastRadius
+    ) -> Mutation {
+        let (verb, inProgress) = id.kind == .user ? ("delete", "Deleting") : ("clear", "Clearing")
+        return Mutation(
+            words: Words(verb: verb, inProgress: inProgress, noun: noun, title: title ?? id.name),
+            target: ObjectID(vhost: id.vhost, name: id.name),
+            logged: id.detail.map { ["exchange": .string($0)] } ?? [:],
+            readBlastRadius: read,
+            perform: { context throws(EndpointError) in
+                try await context.endpoint.configuring.clear([id])
+                return .accepted
+            }, evidence: .targetIsGone)
+    }
+}
+
+extension PanelContext {
+    /// The user that the console is logged in as; nil for the broker in this process.
+    package var login: String? { monitor.capabilities?.user?.name }
+
+}
+
+/// The limits of a user or of a vhost, as a form has changed them.
+package struct LimitChanges: Hashable, Sendable {
+    /// The limits that get a new value, and those that end.
+    package private(set) var changed: [LimitInfo] = []
+    package private(set) var removed: [LimitInfo] = []
+
+    /// A field for each limit, labelled with its name. A negative limit is none.
+    package static func fields(_ names: [String], _ known: [String: Int]) -> [Form.Field] {
+        names.map { name in
+            .text(FieldKey(name), known[name].flatMap { $0 < 0 ? nil : "\($0)" } ?? "").hint(
+                "empty for no limit; 0 allows none")
+        }
+    }
+
+    /// Reads those fields of a form that are limits.
+    package init(_ fields: [Form.Field], _ names: [String], of owner: String, known: [String: Int]) throws(Form.Problem)
+    {
+        for name in names {
+            guard let field = fields.first(where: { $0.key == FieldKey(name) }) else { continue }
+            let old = known[name]
+            if field.text.isEmpty {
+                if let old, old >= 0 { removed.append(LimitInfo(owner: owner, name: name, value: old)) }
+                continue
+            }
+            // LavinMQ keeps a limit in 32 bits.
+            guard let value = Int32(field.text), value >= 0 else {
+                throw Form.Problem(
+                    field.key, "enter a whole number from 0 to \(Int(Int32.max).grouped), or nothing")
+            }
+            if Int(value) != old { changed.append(LimitInfo(owner: owner, name: name, value: Int(value))) }
+        }
+    }
+
+    /// For the action log: the new values, and null for a limit that ends.
+    package var logged: [String: JSONValue] {
+        Dictionary(changed.map { ($0.name, .integer($0.value)) } + removed.map { ($0.name, .null) }) { $1 }
+    }
+
+    package func send(to endpoint: any Configuring, as setting: (LimitInfo) -> Setting) async throws(EndpointError) {
+        try await endpoint.set(changed.map(setting))
+        try await endpoint.clear(removed.map { setting($0).id })
+    }
+}
+
+extension Column {
+    /// The column of a limit; `∞` for none.
+    package static func limit(
+        _ title: String, _ width: Int, _ priority: Int, _ meaning: String, _ read: @escaping Read<Int?>
+    )
+        -> Self
+    {
+        let limit: Read<Int?> = { read($0).flatMap { $0 < 0 ? nil : $0 } }
+        return count(title, width, priority, meaning, limit).written { limit($0).map(Figures.count) ?? "∞" }
+            .styled(.dim) { limit($0) == nil }
+    }
+}
+
+extension ObjectDetail {
+    package mutating func add(limits: [String: Int], named names: [String]) {
+        for name in names { add(name, limits[name].flatMap { $0 < 0 ? nil : $0.grouped } ?? "no limit") }
+    }
+}
+
+extension Form {
+    /// Reads tags with spaces or commas between them.
+    package static func tags(_ text: String) -> [String] {
+        var seen: Set<Substring> = []
+        return text.split { $0 == " " || $0 == "," }.filter { seen.insert($0).inserted }.map(String.init)
+    }
+
+    /// Checks the name of a new user, vhost or parameter. Saving would silently replace one that exists.
+    package static func check(newName name: String, field: FieldKey, of noun: String, taken: [String]) throws(Problem) {
+        if name.isEmpty { throw Problem(field, "a \(noun) needs a name") }
+        if name.utf8.count > 255 { throw Problem(field, "\(name.utf8.count) bytes; a name has at most 255") }
+        // An HTTP server takes these for folders of the path.
+        if name == "." || name == ".." { throw Problem(field, "the management API cannot address this name") }
+        if taken.contains(name) { throw Problem(field, "this \(noun) exists; select it in the list to edit it") }
+    }
+}
+
+extension PanelEffect {
+    /// Opens a form that edits some texts, unless a field would silently drop a part of one.
+    package static func form(_ form: Form, editing texts: [String]) -> Self {
+        texts.allSatisfy(Form.Field.holds)
+            ? .form(form) : .refuse("The form cannot edit this: a value contains control characters or is too long.")
+    }
+}

@@ -1,0 +1,184 @@
+package import WarrenChanges
+import WarrenDrillModel
+import WarrenMessagesModel
+
+/// One change of the broker: its words, its target, what it affects, what it performs and how it is undone.
+///
+/// The panel of the changed object declares it, such as ``purgeQueue(_:)``. Every change passes the same steps: the
+/// read-only check, a form or a confirmation, the action log, ``perform``, and a status message.
+package struct Mutation: Sendable {
+    /// What the screen and the action log call it.
+    package let words: Words
+    /// The object that is changed. Its vhost is empty if it belongs to none, such as a connection.
+    package let target: ObjectID
+    package var kind: Kind
+    /// Its settings for the action log. Never a message body: it may be confidential.
+    package var logged: [String: JSONValue]
+    /// What is sent, if ``logged`` leaves out a part of it. Only used to compare two changes.
+    package var request: (any Hashable & Sendable)?
+    /// Reads from the broker what the change would affect, for the confirmation.
+    package var readBlastRadius: @Sendable (any Inspecting) async throws(EndpointError) -> BlastRadius
+    /// Whether its form leads to a confirmation if ``readBlastRadius`` finds side effects or warnings, or asks for the name.
+    package var asksOnSideEffects: Bool
+    /// Whether its form shows the result of ``readBlastRadius`` itself, which then replaces that confirmation.
+    package var hasPreview: Bool
+    /// Switches in the confirmation.
+    package var options: [Option]
+    /// What the monitor must poll while the user confirms.
+    package var resources: Set<Resource>
+    /// The last check before sending, because the broker may have changed under an open dialog. Returns the text of the
+    /// status message if the change is refused.
+    package var refusal: @Sendable (any PanelContext) -> String?
+    /// What the console does when the change is sent.
+    package var willStart: @Sendable (any PanelContext) -> [PanelEffect]
+    /// Makes the change.
+    package let perform: Work
+    /// How to find out later whether the change was made, if the broker does not answer; nil if no state shows that.
+    package var evidence: Evidence?
+    /// Whether ``perform`` only reads from the broker, so that a read-only or locked console allows it.
+    package var onlyReads: Bool
+    /// Whether ``perform`` connects over AMQP, so that the confirmation names that address.
+    package var usesAMQP: Bool
+    /// What kind of long work it is; nil if it cannot be stopped. ``PanelEffect/stop(_:)`` and quitting cancel ``perform``.
+    package var job: Job?
+    /// What the console does after the status message was written.
+    package var didEnd: @Sendable (any PanelContext, Result<MutationResult, EndpointError>) -> [PanelEffect]
+    /// The object that the change creates. After a form its row is selected.
+    package var creates: ObjectRef?
+    /// The object that no longer exists after the change. Its detail is closed.
+    package var removes: ObjectRef?
+    /// How to undo it. The confirmation sets this from ``BlastRadius/undo``, because it depends on what was read.
+    package var undo: Undo?
+
+    package init(
+        words: Words, target: ObjectID, kind: Kind = .other, logged: [String: JSONValue] = [:],
+        request: (any Hashable & Sendable)? = nil,
+        readBlastRadius: @escaping @Sendable (any Inspecting) async throws(EndpointError) -> BlastRadius = { _ in
+            BlastRadius { _ in [] }
+        }, asksOnSideEffects: Bool = false, hasPreview: Bool = false, options: [Option] = [],
+        resources: Set<Resource> = [], refusal: @escaping @Sendable (any PanelContext) -> String? = { _ in nil },
+        willStart: @escaping @Sendable (any PanelContext) -> [PanelEffect] = { _ in [] }, perform: @escaping Work,
+        evidence: Evidence? = nil, onlyReads: Bool = false, usesAMQP: Bool = false, job: Job? = nil,
+        didEnd: @escaping @Sendable (any PanelContext, Result<MutationResult, EndpointError>) -> [PanelEffect] = {
+            _, _ in []
+        }, creates: ObjectRef? = nil, removes: ObjectRef? = nil, undo: Undo? = nil
+    ) {
+        (self.words, self.target, self.kind, self.logged) = (words, target, kind, logged)
+        (self.request, self.readBlastRadius, self.asksOnSideEffects, self.hasPreview) = (
+            request, readBlastRadius, asksOnSideEffects, hasPreview
+        )
+        (self.options, self.resources, self.refusal, self.willStart) = (options, resources, refusal, willStart)
+        (self.perform, self.evidence, self.onlyReads, self.usesAMQP) = (perform, evidence, onlyReads, usesAMQP)
+        (self.job, self.didEnd, self.creates, self.removes) = (job, didEnd, creates, removes)
+        self.undo = undo
+    }
+
+    package typealias Work = @Sendable (BrokerServices) async throws(EndpointError) -> MutationResult
+
+    /// The changes that other parts of the console must recognise, however they are carried out.
+    package enum Kind: Sendable { case purge, other }
+
+    /// Work that takes long, and that ends cleanly when it is cancelled. One of each kind runs at a time.
+    package struct Job: Hashable, Sendable {
+        let name: String
+
+        package init(name: String) { self.name = name }
+    }
+
+    /// The words for a change.
+    package struct Words: Hashable, Sendable {
+        /// "purge", "publish to".
+        package let verb: String
+        /// "Purging", "Publishing to".
+        package let inProgress: String
+        /// The kind of its target: "queue".
+        package let noun: String
+        /// The name of its target for a person.
+        package let title: String
+        /// The label of the button that confirms it; nil for the verb.
+        package var button: String?
+
+        package init(verb: String, inProgress: String, noun: String, title: String, button: String? = nil) {
+            (self.verb, self.inProgress, self.noun, self.title) = (verb, inProgress, noun, title)
+            self.button = button
+        }
+    }
+
+    /// A switch in the confirmation, such as "only if it is empty".
+    package struct Option: Sendable {
+        package let label: String
+        package let isOn: Bool
+        /// A condition is offered only if the broker accepts it (``BlastRadius/allowsOptions``). Any other switch changes
+        /// what happens, so the object is read again.
+        package var isCondition: Bool
+        /// The same change with this switch toggled.
+        package let toggled: @Sendable () -> Mutation
+
+        package init(label: String, isOn: Bool, isCondition: Bool = true, toggled: @escaping @Sendable () -> Mutation) {
+            (self.label, self.isOn, self.isCondition, self.toggled) = (label, isOn, isCondition, toggled)
+        }
+    }
+
+    /// Runs ``readBlastRadius``.
+    package func readAnew(_ endpoint: any Inspecting) async -> Result<BlastRadius, EndpointError> {
+        do throws(EndpointError) { return .success(try await readBlastRadius(endpoint)) } catch {
+            return .failure(error)
+        }
+    }
+
+    /// Runs ``perform``.
+    package func run(_ context: BrokerServices) async -> Result<MutationResult, EndpointError> {
+        do throws(EndpointError) { return .success(try await perform(context)) } catch { return .failure(error) }
+    }
+}
+
+extension Mutation: Hashable {
+    /// Whether both ask the broker for the same thing.
+    package static func == (left: Mutation, right: Mutation) -> Bool {
+        left.words == right.words && left.target == right.target && left.logged == right.logged
+            && left.request.map { AnyHashable($0) } == right.request.map { AnyHashable($0) }
+    }
+
+    package func hash(into hasher: inout Hasher) {
+        hasher.combine(words)
+        hasher.combine(target)
+    }
+}
+
+/// The changes that undo another change.
+package struct Undo: Sendable {
+    /// The object that comes back.
+    package let target: ObjectID
+    /// What the undo key does, for the status message: "declares it again".
+    package let hint: String
+    /// The title, the button and the text of the confirmation.
+    package let question: String
+    package let button: String
+    package let sentences: [String]
+    /// The first change restores the object. The others are sent only if the first one succeeds.
+    package var steps: [Mutation]
+    /// Why it cannot be done; nil if it can.
+    package var refusal: String?
+
+    package init(
+        target: ObjectID, hint: String, question: String, button: String, sentences: [String], steps: [Mutation],
+        refusal: String? = nil
+    ) {
+        (self.target, self.hint, self.question, self.button) = (target, hint, question, button)
+        (self.sentences, self.steps, self.refusal) = (sentences, steps, refusal)
+    }
+
+    /// Whether another undo is needless once this one is done. One with a copy of its own has other messages to restore.
+    package func settles(_ other: Undo) -> Bool {
+        other.target == target && other.steps.allSatisfy { $0.job == nil || steps.contains($0) }
+    }
+}
+
+extension Mutation {
+    /// The same change for a form that shows what it will do. If that was not shown in time, it asks about any warning.
+    package var withPreview: Mutation {
+        var mutation = self
+        (mutation.hasPreview, mutation.asksOnSideEffects) = (true, true)
+        return mutation
+    }
+}

@@ -1,0 +1,52 @@
+import Synchronization
+
+/// Something that a panel asks of the runner besides polls and mutations. Its answers come back through
+/// ``BrokerServices/post``.
+package protocol Request: Hashable, Sendable {
+    /// Begins the work, and returns at once: the caller owns the screen.
+    func send(_ context: BrokerServices)
+}
+
+/// The tasks of a panel that outlive one request, such as a tail.
+package protocol Worker: Sendable {
+    init(_ context: BrokerServices)
+    /// The user has asked for new data.
+    func refresh()
+    /// Ends the tasks for good.
+    func close()
+    /// Whether it has something on the broker that it must remove before the process ends. It posts an event afterwards.
+    var isBusy: Bool { get }
+}
+
+extension Worker {
+    package func refresh() {}
+    package var isBusy: Bool { false }
+}
+
+/// The workers on one broker: one of each type, made at its first use.
+package final class Workers: Sendable {
+    package init() {}
+
+    private let contents = Mutex<(all: [any Worker], isClosed: Bool)>(([], false))
+
+    package func worker<Kind: Worker>(_: Kind.Type, _ context: BrokerServices) -> Kind {
+        contents.withLock { contents in
+            if let known = contents.all.lazy.compactMap({ $0 as? Kind }).first { return known }
+            let worker = Kind(context)
+            if contents.isClosed { worker.close() }
+            contents.all.append(worker)
+            return worker
+        }
+    }
+
+    package var isBusy: Bool { contents.withLock { $0.all }.contains { $0.isBusy } }
+
+    package func refresh() { for worker in contents.withLock({ $0.all }) { worker.refresh() } }
+
+    package func close() {
+        contents.withLock { contents in
+            contents.isClosed = true
+            for worker in contents.all { worker.close() }
+        }
+    }
+}

@@ -1,0 +1,26 @@
+package import WarrenConfig
+
+/// Decides whether changes of the broker are allowed at all, before any confirmation.
+package struct WriteGuard: Hashable, Sendable {
+    /// Whether the console was opened read-only.
+    package var isReadOnly: Bool
+    /// The endpoint's lock.
+    package var lock: Lock
+    /// The name of the context, if its configuration makes it read-only.
+    package var readOnlyContext: String?
+
+    package init(isReadOnly: Bool, lock: Lock, readOnlyContext: String? = nil) {
+        (self.isReadOnly, self.lock, self.readOnlyContext) = (isReadOnly, lock, readOnlyContext)
+    }
+
+    /// Why changes are refused at a time; `nil` if they are allowed.
+    package func refusal(at now: Duration) -> String? {
+        if let readOnlyContext { return "\(readOnlyContext) is read-only (read_only in config.yaml)" }
+        if isReadOnly { return "this console is read-only (--read-only)" }
+        if lock.isClosed(at: now) { return "\(lock.name) is locked; \(opening)" }
+        return nil
+    }
+
+    /// How the user opens the lock.
+    private var opening: String { ":unlock \(lock.name) opens it for \(Figures.age(Lock.openTime))" }
+}

@@ -1,0 +1,79 @@
+package import WarrenConfig
+import WarrenPattern
+
+/// How the console names a broker that it can switch to.
+package struct ContextLabel: Hashable, Sendable {
+    /// The name for `:context`.
+    package var name: String
+    /// The address of its first endpoint.
+    package var address: String
+    /// The colour that marks the name.
+    package var color: ContextColor?
+    /// Whether the configuration names it. Otherwise it is the embedded broker, or that of `--connect`.
+    package var isConfigured = false
+    /// Whether the configuration refuses every change of it.
+    package var isReadOnly = false
+    /// The user that the configuration names.
+    package var user: String?
+    /// Whether it logs in with a token, so that no password can help.
+    var hasToken = false
+    /// The names of the queues that are meant to lose messages.
+    package var lossyQueues: [String] = []
+
+    /// The label of a context of the configuration.
+    package init(_ context: Context) {
+        (name, address, color) = (context.name, context.urls.first ?? "", context.color)
+        (isConfigured, isReadOnly) = (true, context.isReadOnly)
+        (user, hasToken) = (context.user, context.token != nil)
+        lossyQueues = context.lossyQueues
+    }
+
+    /// The label of a broker that the configuration does not name. If one of `others` has the name, it gets a suffix.
+    package init(_ name: String, address: String, beside others: [ContextLabel]) {
+        (self.name, self.address) = (name, address)
+        while others.contains(where: { $0.name == self.name }) { self.name += "+" }
+    }
+
+    /// Whether a password that the user types may mend a failure.
+    package func asksForLogin(after failure: EndpointError) -> Bool {
+        if case .unauthorized = failure { !hasToken } else { failure == .passwordMissing }
+    }
+}
+
+extension ContextColor {
+    package var role: ThemeRole {
+        switch self {
+        case .red: .critical
+        case .yellow: .warning
+        case .green: .good
+        case .blue: .title
+        }
+    }
+}
+
+extension PanelContext {
+    /// The context that a dialog names if it may change the broker; nil if the only broker has no name.
+    package var contextBadge: DialogBadge? {
+        guard let context = broker.context, broker.contexts.count > 1 || context.isConfigured else { return nil }
+        return DialogBadge(context.name, role: context.color?.role)
+    }
+}
+
+extension EndpointError {
+    /// What has not begun if the tunnel of a context cannot be opened.
+    package static let tunnel = "the tunnel"
+    /// A context names a user and no source of the password.
+    package static let passwordMissing = notBegun(
+        "the login", reason: "no password is saved; Warren asks for it when you open the context")
+
+    /// Whether password or token could not be read, or the broker refuses them.
+    package var isAboutLogin: Bool {
+        switch self {
+        case .notBegun, .unauthorized: true
+        default: false
+        }
+    }
+
+    /// Why a context cannot be used, as text.
+    package var contextWords: String { if case .notBegun(_, let reason) = self { reason } else { message } }
+}

@@ -1,0 +1,32 @@
+/// A short menu from which the user chooses one line.
+package struct ChoiceMenu: PanelDialog {
+    package let title: String
+    /// What Enter does, for the footer.
+    package let verb: String
+    /// The key that has opened the menu. It moves to the next line.
+    package let key: Key
+    package let choices: [(mark: String, text: String)]
+    package var cursor: Int
+    package let choose: @Sendable (_ place: Int, any PanelContext) -> [PanelEffect]
+
+    package init(
+        title: String, verb: String, key: Key, choices: [(mark: String, text: String)], cursor: Int,
+        choose: @escaping @Sendable (_ place: Int, any PanelContext) -> [PanelEffect]
+    ) {
+        (self.title, self.verb, self.key, self.choices) = (title, verb, key, choices)
+        (self.cursor, self.choose) = (cursor, choose)
+    }
+
+    package var hints: [KeyHint] { [("↑↓", "choose"), ("enter", verb), ("esc", "cancel")] }
+
+    package func handle(_ key: Key, _ state: any PanelContext) -> [PanelEffect] {
+        if key == .enter || key.closesMenu { return [.dialog(nil)] + (key == .enter ? choose(cursor, state) : []) }
+        var next = self
+        next.cursor = (key == self.key ? .down : key).move(cursor, inMenuOf: choices.count) ?? cursor
+        return [.dialog(next)]
+    }
+
+    package func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
+        canvas.putDialog(title, choices.enumerated().map { .choice($1.mark, $1.text, isFocused: $0 == cursor) })
+    }
+}

@@ -1,0 +1,33 @@
+/// Something that lies over the panel and receives the keys.
+package protocol Dialog: Sendable {
+    /// The keys that it understands, for the footer.
+    var hints: [KeyHint] { get }
+    /// What the monitor must poll while it is open.
+    var resources: Set<Resource> { get }
+    /// Whether the rows stand still while it is open.
+    var freezesRows: Bool { get }
+    /// Whether it prepares a change. Then it closes if the console switches to another endpoint.
+    var preparesChange: Bool { get }
+    /// Whether it is a question that `y` confirms.
+    var takesYes: Bool { get }
+
+    /// Takes one line of a pasted text.
+    mutating func paste(_ line: String)
+}
+
+extension Dialog {
+    package var resources: Set<Resource> { [] }
+    package var freezesRows: Bool { true }
+    package var preparesChange: Bool { false }
+    package var takesYes: Bool { false }
+
+    package mutating func paste(_ line: String) {}
+}
+
+/// A dialog of a panel. ``PanelEffect/dialog(_:)`` opens it.
+package protocol PanelDialog: Dialog {
+    /// Handles a key. Among the effects is the dialog's next value, or its end.
+    func handle(_ key: Key, _ state: any PanelContext) -> [PanelEffect]
+    /// Draws it on the whole screen, after everything else.
+    func draw(_ state: any PanelContext, _ canvas: inout Canvas)
+}

@@ -1,0 +1,83 @@
+import Foundation
+
+extension Form {
+    /// Reads `name=value` pairs with spaces between them.
+    ///
+    /// A known name says which values it takes. For other names, whole numbers and true/false keep their type. A value
+    /// that begins with a quotation mark, `[` or `{` is JSON, and may contain spaces.
+    package static func arguments(
+        _ text: String, field: FieldKey, known: KnownSettings = KnownSettings()
+    ) throws(Problem) -> [String: JSONValue] {
+        var arguments: [String: JSONValue] = [:]
+        var rest = text.drop { $0 == " " }
+        while !rest.isEmpty {
+            let name = String(rest.prefix { $0 != "=" && $0 != " " })
+            guard !name.isEmpty, rest.dropFirst(name.count).first == "=" else {
+                throw Problem(field, "'\(rest.prefix { $0 != " " })' is not name=value")
+            }
+            guard name.utf8.count <= 255 else { throw Problem(field, "a name has at most 255 bytes") }
+            guard arguments[name] == nil else { throw Problem(field, "\(name) is there twice") }
+            rest = rest.dropFirst(name.count + 1)
+            let typed = String(firstValue(of: rest))
+            rest = rest.dropFirst(typed.count).drop { $0 == " " }
+            let kind = known.kinds[name]
+            guard let value = value(typed, isText: kind?.isText == true) else {
+                throw Problem(field, "\(name): \(typed) is not valid JSON")
+            }
+            if let wanted = kind?.refusal(of: value) { throw Problem(field, "\(name): '\(typed)' is \(wanted)") }
+            if kind == nil, let meant = known.meant(by: name, value: value) {
+                throw Problem(field, "unknown name \(name). Did you mean \(meant)?")
+            }
+            arguments[name] = value
+        }
+        return arguments
+    }
+
+    /// Arguments as they are typed, in the order of their names. ``arguments(_:field:known:)`` reads them back.
+    package static func text(of arguments: [String: JSONValue]) -> String {
+        arguments.sorted { $0.key < $1.key }.map { name, value in
+            if case .string(let text) = value, Field.holds(text), !text.contains(" "),
+                self.value(text, isText: false) == value
+            {
+                return "\(name)=\(text)"
+            }
+            return "\(name)=\(value.json)"
+        }.joined(separator: " ")
+    }
+
+    private static func isJSON(_ text: some StringProtocol) -> Bool { text.first.map("\"[{".contains) == true }
+
+    /// The text up to the first space that is not inside of a JSON value.
+    private static func firstValue(of text: Substring) -> Substring {
+        guard isJSON(text) else { return text.prefix { $0 != " " } }
+        var (depth, isQuoted, isEscaped) = (0, false, false)
+        return text.prefix { character in
+            switch character {
+            case _ where isEscaped: isEscaped = false
+            case "\\" where isQuoted: isEscaped = true
+            case "\"": isQuoted.toggle()
+            case _ where isQuoted: break
+            case "[", "{": depth += 1
+            case "]", "}": depth -= 1
+            case " ": return depth > 0
+            default: break
+            }
+            return true
+        }
+    }
+
+    /// Nil if the text begins like JSON but is none.
+    private static func value(_ text: String, isText: Bool) -> JSONValue? {
+        if isJSON(text) { return try? JSONDecoder().decode(JSONValue.self, from: Data(text.utf8)) }
+        if isText { return .string(text) }
+        return Int(text).map(JSONValue.integer) ?? Bool(text).map(JSONValue.bool) ?? .string(text)
+    }
+}
+
+extension Form.Field {
+    /// A field for `name=value` pairs that completes the known names and their values.
+    package static func arguments(_ key: FieldKey, _ values: [String: JSONValue] = [:], known: KnownSettings) -> Self {
+        Self.text(key, Form.text(of: values)).completing(known.names)
+            .hint("name=value pairs with spaces between them")
+    }
+}

@@ -1,0 +1,101 @@
+import WarrenPattern
+
+/// What follows a filled form.
+package enum FormSequel: Sendable {
+    /// What the console does after a form that sends no change itself, such as asking for a confirmation.
+    package typealias Step = @Sendable (any PanelContext) -> [PanelEffect]
+
+    case change(Mutation)
+    case step(Step)
+}
+
+extension Form {
+    /// A form that sends a change.
+    package init(
+        _ title: String, verb: String, warning: String? = nil, fields: [Field], at now: Duration,
+        make: @escaping @Sendable ([Field]) throws(Problem) -> Mutation
+    ) {
+        self.init(
+            title, verb: verb, warning: warning, fields: fields, at: now,
+            sequel: { fields throws(Problem) in .change(try make(fields)) })
+    }
+
+    /// A form that leads to another step.
+    package static func leading(
+        _ title: String, verb: String, warning: String? = nil, fields: [Field], at now: Duration,
+        to step: @escaping @Sendable ([Field]) throws(Problem) -> FormSequel.Step
+    ) -> Form {
+        Form(
+            title, verb: verb, warning: warning, fields: fields, at: now,
+            sequel: { fields throws(Problem) in .step(try step(fields)) })
+    }
+
+    /// Whether this form would send a change if it had other fields. Equal titles do not tell that: two vhosts may have
+    /// objects of the same name.
+    package func sends(_ mutation: Mutation, with others: [Field]) -> Bool {
+        guard others.map(\.key) == fields.map(\.key), case .change(let own)? = try? make(others) else {
+            return false
+        }
+        return own == mutation
+    }
+
+    /// Checks the name of a new object.
+    package static func check(name: String, field: FieldKey, what: String) throws(Problem) {
+        if name.isEmpty { throw Problem(field, "\(what) needs a name") }
+        if name.utf8.count > 255 { throw Problem(field, "\(name.utf8.count) bytes; a name has at most 255") }
+        if name.hasPrefix("amq.") { throw Problem(field, "names that begin with \"amq.\" belong to the broker") }
+    }
+
+    /// Checks a regular expression that the broker will apply to names.
+    package static func check(expression: String, field: FieldKey) throws(Problem) {
+        do throws(Pattern.Invalid) {
+            _ = try Pattern(expression)
+        } catch {
+            // If another broker may accept the expression, let the broker decide.
+            if !error.isOnlyHere { throw Problem(field, "invalid pattern: \(error.problem) at \(error.offset)") }
+        }
+    }
+
+    /// Checks a routing key.
+    package static func check(key: String, field: FieldKey) throws(Problem) {
+        if key.utf8.count > 255 { throw Problem(field, "\(key.utf8.count) bytes; a key has at most 255") }
+    }
+}
+
+extension Form.Field {
+    /// The vhost of a new object.
+    package static func vhost(_ name: String) -> Self { suggestion(.vhost, name).completing(.vhosts) }
+}
+
+extension Form.Names {
+    package static let vhosts = Self { _, _, monitor in monitor.vhosts.value?.map(\.name) ?? [] }
+
+    /// The loaded queues of a vhost; without one, of the vhost in the field "vhost".
+    package static func queues(in vhost: String? = nil) -> Self {
+        Self { _, fields, monitor in names(monitor.queues.value?.items.map(\.id), in: vhost, fields) }
+    }
+
+    /// The loaded exchanges of a vhost; without one, of the vhost in the field "vhost".
+    package static func exchanges(in vhost: String? = nil) -> Self {
+        Self(resources: [.list(.exchanges)]) { _, fields, monitor in
+            names(monitor.exchanges.value?.items.map(\.id), in: vhost, fields)
+        }
+    }
+
+    /// Exchanges or queues, as the other fields say.
+    package static func destinations(
+        in vhost: String, exchangesIf isExchange: @escaping @Sendable ([Form.Field]) -> Bool
+    )
+        -> Self
+    {
+        let (queues, exchanges) = (queues(in: vhost), exchanges(in: vhost))
+        return Self(resources: exchanges.resources) { beginning, fields, monitor in
+            (isExchange(fields) ? exchanges : queues).candidates(beginning, fields, monitor)
+        }
+    }
+
+    private static func names(_ objects: [ObjectID]?, in vhost: String?, _ fields: [Form.Field]) -> [String] {
+        let vhost = vhost ?? fields[.vhost].text
+        return (objects ?? []).filter { $0.vhost === vhost }.map(\.name)
+    }
+}

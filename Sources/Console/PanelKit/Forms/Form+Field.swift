@@ -1,0 +1,223 @@
+extension Form {
+    /// One line of a form.
+    package struct Field: FormField {
+        package enum Value: Sendable {
+            case text(TextField)
+            case choice([String], Int)
+            case flag(Bool)
+        }
+
+        package let key: FieldKey
+        package var value: Value
+        /// What to enter, shown while the field is focused.
+        package private(set) var hint: String?
+        /// The choice to make while the user has made none, given all fields of the form.
+        private var lead: (@Sendable ([Field]) -> String?)?
+        /// The names that the field completes; nil for none.
+        package private(set) var names: Names?
+        /// Whether the screen shows stars instead of its text.
+        package private(set) var isSecret = false
+        /// Whether the first character typed replaces the text.
+        private var isSuggestion = false
+        /// What the user had typed before completing; nil if the last key did not complete.
+        private var stem: String?
+        /// The texts to recall, the next one first.
+        private var earlier: [String] = []
+
+        private init(_ key: FieldKey, _ value: Value) {
+            self.key = key
+            self.value = value
+        }
+
+        package init(missing key: FieldKey) { self = .text(key) }
+
+        package static func text(_ key: FieldKey, _ text: String = "") -> Field {
+            Field(key, .text(TextField(text: text, maximumLength: maxText)))
+        }
+
+        /// A suggested text that the user can accept or type over.
+        package static func suggestion(_ key: FieldKey, _ text: String) -> Field {
+            var field = Field.text(key, text)
+            field.isSuggestion = true
+            return field
+        }
+
+        /// A text of several lines. ctrl-p takes one of the `earlier` texts after the other.
+        package static func lines(_ key: FieldKey, earlier: [String]) -> Field {
+            var field = Field(key, .text(TextField(maximumLength: maxText, takesLines: true)))
+            field.earlier = earlier
+            return field.hint(
+                "^n begins a new line; a paste keeps its lines." + (earlier.isEmpty ? "" : " ^p takes an earlier one."))
+        }
+
+        package var takesLines: Bool { if case .text(let field) = value { field.takesLines } else { false } }
+
+        /// Moves the cursor to another line of the text; false if there is none.
+        mutating func moveLine(_ key: Key) -> Bool {
+            guard case .text(var field) = value, field.handle(key) else { return false }
+            value = .text(field)
+            return true
+        }
+
+        /// A password.
+        package static func secret(_ key: FieldKey) -> Field {
+            var field = Field.text(key)
+            field.isSecret = true
+            return field
+        }
+
+        package static func choice(_ key: FieldKey, _ choices: [String], _ chosen: String? = nil) -> Field {
+            Field(key, .choice(choices, chosen.flatMap(choices.firstIndex) ?? 0))
+        }
+
+        /// A choice among the cases of an enum, whose raw values are shown. ``chosen(_:)`` reads it.
+        package static func choice<Option: RawRepresentable<String>>(
+            _ key: FieldKey, _ options: [Option], _ chosen: Option? = nil
+        ) -> Field {
+            choice(key, options.map(\.rawValue), chosen?.rawValue)
+        }
+
+        package static func flag(_ key: FieldKey, _ isOn: Bool) -> Field { Field(key, .flag(isOn)) }
+
+        /// The same field with a line that says what to enter.
+        package func hint(_ hint: String) -> Field {
+            var field = self
+            field.hint = hint
+            return field
+        }
+
+        /// The same choice, following the other fields until the user makes it.
+        package func following(_ lead: @escaping @Sendable ([Field]) -> String?) -> Field {
+            var field = self
+            field.lead = lead
+            return field
+        }
+
+        /// Makes the choice that the other fields suggest.
+        package mutating func follow(_ fields: [Field]) {
+            guard let lead, case .choice(let choices, _) = value else { return }
+            value = .choice(choices, lead(fields).flatMap(choices.firstIndex) ?? 0)
+        }
+
+        /// The line under the form while the field is focused.
+        package var note: String? { names?.note(text) ?? hint }
+
+        package func completing(_ names: Names) -> Field {
+            var field = self
+            field.names = names
+            return field
+        }
+
+        /// Maximum characters of a text.
+        package static var maxText: Int { 50_000 }
+
+        /// Whether a field keeps a text as it is. Line ends, tabs and what is too long would be dropped silently.
+        package static func holds(_ text: String) -> Bool { Field.text(FieldKey(""), text).text == text }
+
+        package var text: String {
+            switch value {
+            case .text(let field): field.text
+            case .choice(let choices, let index): choices[index]
+            case .flag(let isOn): isOn ? "yes" : "no"
+            }
+        }
+
+        package var label: String { key.label }
+
+        /// The case that is chosen; nil if the form lacks the field.
+        package func chosen<Option: RawRepresentable<String>>(_: Option.Type) -> Option? { Option(rawValue: text) }
+
+        package var isOn: Bool { if case .flag(true) = value { true } else { false } }
+
+        /// Handles a key that edits the text, chooses or switches.
+        package mutating func press(_ key: Key) {
+            switch value {
+            case .text where key == .control("p") && !earlier.isEmpty:
+                // What was typed comes round again.
+                earlier += text.isEmpty ? [] : [text]
+                value = .text(TextField(text: earlier.removeFirst(), maximumLength: Self.maxText, takesLines: true))
+            case .text(var field):
+                if case .character = key, isSuggestion { field = TextField(maximumLength: Self.maxText) }
+                field.handle(key)
+                edited(field)
+            case .choice(let choices, let index):
+                let step = key == .left ? -1 : key == .right || key == " " ? 1 : 0
+                if step != 0 { lead = nil }
+                value = .choice(choices, (index + step + choices.count) % choices.count)
+            case .flag(let isOn):
+                if key == " " || key == .left || key == .right { value = .flag(!isOn) }
+            }
+        }
+
+        /// Inserts a pasted text.
+        package mutating func paste(_ text: String) {
+            guard case .text(var field) = value else { return }
+            if isSuggestion { field = TextField(maximumLength: Self.maxText) }
+            field.insert(text)
+            edited(field)
+        }
+
+        private mutating func edited(_ field: TextField) {
+            (value, isSuggestion, stem) = (.text(field), false, nil)
+        }
+
+        // MARK: Completion
+
+        /// The typed text in two parts: what completing keeps, and the beginning of a name.
+        private var typed: (kept: String, beginning: String) {
+            let text = stem ?? text
+            guard names?.areWords == true else { return ("", isSuggestion ? "" : text) }
+            let word = text.split(separator: " ", omittingEmptySubsequences: false).last ?? ""
+            return (String(text.dropLast(word.count)), String(word))
+        }
+
+        /// The names that contain what was typed; those that begin with it come first, and short ones before long ones.
+        /// Empty unless the cursor is at the end of the text.
+        package func completions(_ fields: [Field], _ monitor: MonitorState) -> [String] {
+            guard let names, case .text(let field) = value, field.cursor == field.text.count else { return [] }
+            let beginning = typed.beginning
+            // Names that differ in their bytes are two names, even if Unicode calls them equal.
+            var seen: Set<[UInt8]> = []
+            let found = names.candidates(beginning, fields, monitor).filter {
+                !$0.isEmpty && (beginning.isEmpty || $0.contains(beginning)) && Self.holds($0)
+                    && seen.insert(Array($0.utf8)).inserted
+            }.sorted { (beginning.isEmpty ? 0 : $0.count, $0) < (beginning.isEmpty ? 0 : $1.count, $1) }
+            return found.filter { $0.hasPrefix(beginning) } + found.filter { !$0.hasPrefix(beginning) }
+        }
+
+        /// Takes the first of the completions, or the next one.
+        package mutating func complete(_ completions: [String]) {
+            let texts = completions.map { typed.kept + $0 }
+            let next = texts.firstIndex(of: text).map { ($0 + 1) % texts.count } ?? 0
+            stem = stem ?? (isSuggestion ? "" : text)
+            value = .text(TextField(text: texts[next], maximumLength: Self.maxText))
+        }
+    }
+
+    /// The names that a field completes. The user may still type another one.
+    package struct Names: Sendable {
+        /// What must be polled while the form is open.
+        package var resources: Set<Resource>
+        /// Whether the field holds several names with spaces between them.
+        package let areWords: Bool
+        /// What to say of a typed text in place of the field's hint.
+        package var note: @Sendable (String) -> String?
+        /// The names, given the beginning of one and all fields of the form.
+        package let candidates: @Sendable (_ beginning: String, [Field], MonitorState) -> [String]
+
+        package init(
+            resources: Set<Resource> = [], areWords: Bool = false,
+            note: @escaping @Sendable (String) -> String? = { _ in nil },
+            candidates: @escaping @Sendable (String, [Field], MonitorState) -> [String]
+        ) {
+            (self.resources, self.areWords) = (resources, areWords)
+            self.note = note
+            self.candidates = candidates
+        }
+
+        /// The same names in every form.
+        package static func fixed(_ names: [String], areWords: Bool = false) -> Names {
+            Self(areWords: areWords, candidates: { _, _, _ in names })
+        }
+    }
+}

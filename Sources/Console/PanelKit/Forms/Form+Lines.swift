@@ -1,0 +1,67 @@
+extension Form {
+    /// The keys that work in the focused place.
+    package var hints: [KeyHint] {
+        let edit: [KeyHint] =
+            switch focused?.value {
+            case .choice, .flag: [("space", "change")]
+            default: focused?.names == nil ? [] : [("→", "complete")]
+            }
+        let enter = focus == cancel ? "cancel" : focused == nil ? verb : "go to \(verb)"
+        return [("esc", "cancel"), ("tab", "next"), ("enter", enter)] + edit
+    }
+
+    /// Its lines in a dialog of some width. Their number does not depend on the focus, so the fields stay in place.
+    package func lines(_ monitor: MonitorState, width: Int) -> [DialogLine] {
+        var lines: [DialogLine] = []
+        if let text = refusal?.capitalizedFirst ?? warning {
+            lines = TextWidth.wrap(text, width).map { .text($0, refusal == nil ? .warning : .critical) } + [.empty]
+        }
+        let labelWidth = max(DialogLine.labelWidth, (fields.map { TextWidth.of($0.label) }.max() ?? 0) + 1)
+        lines += fields.enumerated().flatMap {
+            self.lines(of: $1, isFocused: $0 == focus, labelWidth: labelWidth, width: width)
+        }
+        let problem = problem
+        lines += notes(wasTried ? problem : nil, monitor, width: width)
+        lines.append(
+            .buttons([
+                ("Cancel", isFocused: focus == cancel, isEnabled: true),
+                (verb, isFocused: focus == submit, isEnabled: problem == nil),
+            ]))
+        return lines
+    }
+
+    private func lines(of field: Field, isFocused: Bool, labelWidth: Int, width: Int) -> [DialogLine] {
+        // A choice is drawn with a blank after its label.
+        let label = TextWidth.padRight(field.label, labelWidth - 1)
+        switch field.value {
+        case .text(let text):
+            // Of a long text the lines around the cursor are shown, each with its number.
+            let (all, cursor) = (field.isSecret ? text.masked : text).lines
+            let first = max(0, min(cursor - 2, all.count - 6))
+            return all.enumerated().dropFirst(first).prefix(6).map { place, line in
+                let name = place == first ? label : TextWidth.padLeft("\(place + 1)", labelWidth - 1)
+                return .field(name + " ", line, isFocused: isFocused && place == cursor, width: width - labelWidth)
+            }
+        case .choice: return [.choice(label, "‹ \(field.text) ›", isFocused: isFocused)]
+        case .flag(let isOn): return [.choice(label, DialogLine.check(isOn), isFocused: isFocused)]
+        }
+    }
+
+    /// The lines under the fields: the error or else the hint of the focused field, and its completions.
+    private func notes(_ problem: Problem?, _ monitor: MonitorState, width: Int) -> [DialogLine] {
+        var lines: [DialogLine] = []
+        if let problem {
+            lines = TextWidth.wrap("! " + problem.text, width).map { .text($0, .critical) }
+        } else if let hint = focused?.note {
+            lines = TextWidth.wrap(hint, width).map { .text($0, .dim) }
+        }
+        let completions = completions(monitor)
+        if !completions.isEmpty, completions != [focused?.text] {
+            lines.append(.text(TextWidth.cutEnd("→ " + completions.prefix(width).joined(separator: "  "), width), .key))
+        }
+        let tallest = fields.map { field in
+            (field.hint.map { TextWidth.wrap($0, width).count } ?? 0) + (field.names == nil ? 0 : 1)
+        }
+        return [.empty] + lines + Array(repeating: .empty, count: max(0, (tallest.max() ?? 0) - lines.count))
+    }
+}

@@ -1,0 +1,148 @@
+/// A form: text fields, choices and switches, one below the other.
+///
+/// A filled form gives a ``FormSequel``. Its fields complete names from the lists of the monitor.
+package struct Form: Sendable {
+    /// What is wrong with the form, and in which field.
+    package struct Problem: Error, Hashable {
+        package var field: FieldKey
+        package var text: String
+
+        package init(_ field: FieldKey, _ text: String) {
+            self.field = field
+            self.text = text
+        }
+    }
+
+    package let title: String
+    /// A warning about the change; nil if there is none.
+    package let warning: String?
+    package let verb: String
+    package var fields: [Field]
+    /// Whether the work after the form connects over AMQP, so that the form names that address.
+    package private(set) var usesAMQP = false
+    /// Whether the form is about the broker on the screen, and not about another one.
+    package var changesBroker = true
+    /// What the change is about, as a sentence above the fields.
+    package private(set) var summary: String?
+    package private(set) var openedAt: Duration
+    /// The focused field. After the last field follow the Cancel button and then the button that sends.
+    package private(set) var focus = 0
+    /// Whether the user has tried to send it: from then on, errors are shown.
+    package private(set) var wasTried = false
+    /// Why the broker did not accept these fields; nil if they were not sent yet.
+    package private(set) var refusal: String?
+    /// Checks the fields, and makes what follows from them.
+    package let make: @Sendable ([Field]) throws(Problem) -> FormSequel
+
+    package init(
+        _ title: String, verb: String, warning: String?, fields: [Field], at now: Duration,
+        sequel: @escaping @Sendable ([Field]) throws(Problem) -> FormSequel
+    ) {
+        (self.title, self.verb, self.warning, self.fields, openedAt) = (title, verb, warning, fields, now)
+        make = sequel
+        follow()
+    }
+
+    /// The same form for work over AMQP.
+    package var overAMQP: Self {
+        var form = self
+        form.usesAMQP = true
+        return form
+    }
+
+    /// The same form with a ``summary``.
+    package func about(_ summary: String) -> Self {
+        var form = self
+        form.summary = summary
+        return form
+    }
+
+    package var cancel: Int { fields.count }
+    package var submit: Int { fields.count + 1 }
+
+    /// The focused field; nil on a button.
+    package var focused: Field? { fields.indices.contains(focus) ? fields[focus] : nil }
+
+    /// What must be polled to complete names.
+    package var resources: Set<Resource> { Set(fields.flatMap { $0.names?.resources ?? [] }) }
+
+    /// The error that prevents sending; nil if there is none.
+    package var problem: Problem? {
+        do throws(Problem) {
+            _ = try make(fields)
+            return nil
+        } catch {
+            return error
+        }
+    }
+
+    /// The names that the right arrow puts into the focused field, one after the other.
+    package func completions(_ monitor: MonitorState) -> [String] { focused?.completions(fields, monitor) ?? [] }
+
+    /// The result of a key.
+    package enum Outcome {
+        case stays, cancelled
+        case done(FormSequel)
+    }
+
+    /// Handles a key; nothing is sent in the first moments of the form (`Duration.confirmDelay`).
+    package mutating func press(_ key: Key, _ monitor: MonitorState, at now: Duration) -> Outcome {
+        if key == .up || key == .down, focused != nil, fields[focus].moveLine(key) { return .stays }
+        switch key {
+        case .escape, .control("c"): return .cancelled
+        case .tab, .down: focus = (focus + 1) % (submit + 1)
+        case .backTab, .up: focus = (focus + submit) % (submit + 1)
+        case .enter: return enter(at: now)
+        case .left where focus == submit: focus = cancel
+        case .right where focus == cancel: focus = submit
+        case .right where !completions(monitor).isEmpty:
+            let completions = completions(monitor)
+            fields[focus].complete(completions)
+        default: if focused != nil { fields[focus].press(key) }
+        }
+        follow()
+        return .stays
+    }
+
+    private mutating func follow() {
+        let before = fields
+        for place in fields.indices { fields[place].follow(before) }
+    }
+
+    private mutating func enter(at now: Duration) -> Outcome {
+        if focus == cancel { return .cancelled }
+        wasTried = true
+        do throws(Problem) {
+            let sequel = try make(fields)
+            // Enter in a field moves to the button; a second Enter sends.
+            guard focus == submit else {
+                focus = submit
+                return .stays
+            }
+            return now - openedAt >= .confirmDelay ? .done(sequel) : .stays
+        } catch {
+            focus = fields.firstIndex { $0.key == error.field } ?? 0
+            return .stays
+        }
+    }
+
+    /// Inserts a pasted text if a text field is focused.
+    package mutating func paste(_ text: String) {
+        if focused != nil { fields[focus].paste(text) }
+        follow()
+    }
+
+    /// The same form after a refusal. The focus leaves the button, so that a repeating Enter does not send it again.
+    package func refused(_ reason: String?, at now: Duration) -> Self {
+        var form = self
+        (form.refusal, form.openedAt) = (reason, now)
+        // The broker's reason often names the argument that it did not accept.
+        form.focus =
+            fields.lastIndex { field in
+                field.text.split(separator: " ").contains { word in
+                    word.contains("=") && reason?.contains(word.prefix { $0 != "=" }) == true
+                }
+            } ?? 0
+        return form
+    }
+}

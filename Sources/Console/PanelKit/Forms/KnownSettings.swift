@@ -1,0 +1,116 @@
+/// The arguments or policy keys that a form completes and checks before it sends them. Other names are sent as they are
+/// typed, because plugins and other brokers have their own.
+///
+/// Sources: https://www.rabbitmq.com/docs/queues#optional-arguments, /docs/quorum-queues and /docs/streams.
+package struct KnownSettings: Sendable {
+    /// The values that a setting takes.
+    package enum Kind: Sendable {
+        case number(atLeast: Int, unit: String? = nil)
+        case flag
+        case oneOf([String])
+        case text
+        /// The name of an exchange.
+        case exchange
+        /// A number with one of the units Y, M, D, h, m and s.
+        case age
+
+        /// Whether digits are text too, as in the routing key `404`.
+        var isText: Bool {
+            switch self {
+            case .number, .flag: false
+            case .oneOf, .text, .exchange, .age: true
+            }
+        }
+
+        /// Why it does not take a value, after "'3,' is"; nil if it does.
+        package func refusal(of value: JSONValue) -> String? {
+            switch (self, value) {
+            case (.number(let least, _), .integer(let number)): number < least ? "less than \(least)" : nil
+            case (.number(_, let unit), _): "no whole number" + (unit.map { " of \($0)" } ?? "")
+            case (.flag, .bool), (.text, .string), (.exchange, .string): nil
+            case (.flag, _): "neither true nor false"
+            case (.oneOf(let words), .string(let word)) where words.contains(word): nil
+            case (.oneOf(let words), _): "none of \(words.joined(separator: ", "))"
+            case (.age, .string(let age)) where UInt(age.dropLast()) != nil && "YMDhms".contains(age.suffix(1)): nil
+            case (.age, _): "no age such as 7D or 12h"
+            case (.text, _), (.exchange, _): "no text"
+            }
+        }
+    }
+
+    package var kinds: [String: Kind] = [:]
+
+    private static let milliseconds = Kind.number(atLeast: 0, unit: "milliseconds")
+    private static let bytes = Kind.number(atLeast: 0, unit: "bytes")
+
+    /// Settings that are policy keys, and with `x-` arguments of a queue.
+    private static let common: [String: Kind] = [
+        "message-ttl": milliseconds, "expires": .number(atLeast: 1, unit: "milliseconds"),
+        "max-length": .number(atLeast: 0), "max-length-bytes": bytes,
+        "overflow": .oneOf(["drop-head", "reject-publish", "reject-publish-dlx"]),
+        "dead-letter-exchange": .exchange, "dead-letter-routing-key": .text,
+        "dead-letter-strategy": .oneOf(["at-most-once", "at-least-once"]),
+        // -1 turns the limit off, since RabbitMQ 4.0.
+        "delivery-limit": .number(atLeast: -1), "consumer-timeout": milliseconds,
+        "delayed-retry-type": .oneOf(["disabled", "all", "failed", "returned"]),
+        "delayed-retry-min": milliseconds, "delayed-retry-max": milliseconds,
+        "queue-leader-locator": .oneOf(["client-local", "balanced", "least-leaders", "random"]),
+        "max-age": .age, "stream-max-segment-size-bytes": bytes, "initial-cluster-size": .number(atLeast: 1),
+    ]
+
+    package static let queueArguments = KnownSettings(
+        kinds: Dictionary(uniqueKeysWithValues: common.map { ("x-" + $0.key, $0.value) }).merging([
+            "x-max-priority": .number(atLeast: 0), "x-single-active-consumer": .flag,
+            "x-quorum-initial-group-size": .number(atLeast: 1),
+        ]) { $1 })
+
+    package static let policyKeys = KnownSettings(
+        kinds: common.merging([
+            "alternate-exchange": .exchange, "federation-upstream": .text, "federation-upstream-set": .text,
+        ]) { $1 })
+
+    package static let exchangeArguments = KnownSettings(kinds: ["alternate-exchange": .exchange])
+
+    package static let bindingArguments = KnownSettings(kinds: [
+        "x-match": .oneOf(["all", "any", "all-with-x", "any-with-x"])
+    ])
+
+    /// The known name that differs from an unknown one only by `x-`, by underscores or by a typo. Brokers ignore an
+    /// argument that they do not know, so the limit that the user wants would silently not apply.
+    func meant(by name: String, value: JSONValue) -> String? {
+        let plain = name.lowercased().replacing("_", with: "-")
+        // A binding's other arguments are the names of headers: "match" and "x-batch" are no mistakes.
+        if let match = kinds["x-match"] {
+            let isMeant = plain.hasPrefix("x-") && match.refusal(of: value) == nil
+            return isMeant ? Spelling.nearest(to: plain, among: kinds.keys) : nil
+        }
+        let forms = [plain, "x-" + plain, String(plain.trimmingPrefix("x-"))]
+        return forms.first { kinds[$0] != nil }
+            ?? forms.compactMap { Spelling.nearest(to: $0, among: kinds.keys) }.first
+    }
+
+    /// The unit of the value that is being typed at the end of a text; nil if it has none.
+    @Sendable private func unit(of text: String) -> String? {
+        let name = String(
+            (text.split(separator: " ", omittingEmptySubsequences: false).last ?? "").prefix { $0 != "=" })
+        if case .number(_, let unit?)? = kinds[name] { return "\(name) is in \(unit)" }
+        return nil
+    }
+
+    /// Completes `name=`, and after it the values of that name.
+    package var names: Form.Names {
+        let exchanges = Form.Names.exchanges()
+        return Form.Names(resources: exchanges.resources, areWords: true, note: unit) { beginning, fields, monitor in
+            guard beginning.contains("=") else { return kinds.keys.map { $0 + "=" } }
+            let name = String(beginning.prefix { $0 != "=" })
+            let values: [String] =
+                switch kinds[name] {
+                case .oneOf(let words): words
+                case .flag: ["true", "false"]
+                case .exchange: exchanges.candidates("", fields, monitor).filter { !$0.isEmpty }
+                default: []
+                }
+            return values.map { $0.contains(" ") ? Form.text(of: [name: .string($0)]) : "\(name)=\($0)" }
+        }
+    }
+}

@@ -1,0 +1,63 @@
+/// The selection in the lines of a detail. It follows the link of the selected line when lines move.
+package struct DetailCursor: Sendable {
+    /// The first line shown, and the line that is selected.
+    package private(set) var top = 0
+    package private(set) var line: Int
+    /// The link of the selected line, once the user has chosen the line.
+    package private(set) var link: ObjectDetail.Link?
+
+    /// Starts at the first line that may have a link.
+    package init(line: Int = 0) { self.line = line }
+
+    /// The link of the selected line.
+    package func target(in lines: [ObjectDetail.Line]) -> ObjectDetail.Link? {
+        link ?? (lines.indices.contains(line) ? lines[line].link : nil)
+    }
+
+    /// Moves by some lines, and stops at the first or the last one. The selection shows only on a line with a link, so a
+    /// single step goes to the next such line on the screen, or else scrolls.
+    package mutating func move(by step: Int, in lines: [ObjectDetail.Line], height: Int) {
+        var wanted = line.addingReportingOverflow(step).partialValue
+        if abs(step) == 1 {
+            let first = top(height: height, count: lines.count)
+            while (first..<min(first + height, lines.count)).contains(wanted), lines[wanted].link == nil {
+                wanted += step
+            }
+            guard lines.indices.contains(wanted) || !lines.indices.contains(line) || lines[line].link == nil else {
+                return
+            }
+        }
+        select(line: wanted, in: lines, height: height)
+    }
+
+    /// Moves to the head of the next part, or of the one before; past the last comes the first.
+    package mutating func turn(_ step: Int, in lines: [ObjectDetail.Line], height: Int) {
+        let heads = lines.indices.filter { if case .head = lines[$0] { true } else { false } }
+        guard !heads.isEmpty else { return }
+        // A line after a head belongs to its part.
+        let here = heads.lastIndex { $0 <= line }
+        let next = here.map { ($0 + step + heads.count) % heads.count } ?? (step > 0 ? 0 : heads.count - 1)
+        select(line: heads[next] + (heads[next] + 1 < lines.count ? 1 : 0), in: lines, height: height)
+        // The part begins at the top of the screen, as far as there are lines.
+        top = min(heads[next], max(0, lines.count - height))
+    }
+
+    private mutating func select(line wanted: Int, in lines: [ObjectDetail.Line], height: Int) {
+        line = max(0, min(wanted, lines.count - 1))
+        link = lines.indices.contains(line) ? lines[line].link : nil
+        top = TableWidget.offset(previous: top, selected: line, visible: height, count: lines.count)
+    }
+
+    /// Moves the selection to the present line of its link: the nearest, because several lines may have the same link,
+    /// such as the settings of one policy. If the link is gone, it is no longer selected.
+    package mutating func settle(_ lines: [ObjectDetail.Line]) {
+        guard let link else { return }
+        let places = lines.indices.filter { lines[$0].link == link }
+        if let place = places.min(by: { abs($0 - line) < abs($1 - line) }) { line = place } else { self.link = nil }
+    }
+
+    /// The first line to show in a window of `height` lines, so that the selected one is visible.
+    package func top(height: Int, count: Int) -> Int {
+        TableWidget.offset(previous: top, selected: line, visible: height, count: count)
+    }
+}

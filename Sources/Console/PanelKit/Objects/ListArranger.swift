@@ -1,0 +1,96 @@
+/// Something by which a list can be sorted.
+package struct SortKey: Hashable, Sendable {
+    /// Its name in the sort menu.
+    package let title: String
+    /// The column that shows it; nil if none does.
+    package let column: Int?
+
+    package init(title: String, column: Int?) { (self.title, self.column) = (title, column) }
+}
+
+package struct ListOrder: Hashable, Sendable {
+    /// An index of ``Listing/sortKeys``.
+    package var key: Int
+    package var isDescending: Bool
+
+    package init(key: Int, isDescending: Bool = false) { (self.key, self.isDescending) = (key, isDescending) }
+}
+
+/// Sorts and filters a list. ``LocalArranger`` does it in the console; ``QueuePager`` asks the broker for pages.
+package protocol ListArranger: Sendable {
+    /// Whether the broker gets the filter, so that it also hides objects that are not loaded.
+    var sendsFilter: Bool { get }
+
+    /// What the list can be sorted by.
+    func sortKeys(_ columns: [Column<ObjectRow>]) -> [SortKey]
+
+    /// The order that the user has chosen for the open list. The rows may still have the previous one.
+    func wantedOrder(_ state: any PanelContext) -> ListOrder?
+
+    /// The page to request for another order, after a change of the filter, and for the next or the previous page. Nil if
+    /// no request is needed, or there is no such page.
+    func request(orderedBy order: ListOrder, _ state: any PanelContext) -> QueuePageRequest?
+    func requestAfterFilter(_ state: any PanelContext) -> QueuePageRequest?
+    func request(turning step: Int, _ state: any PanelContext) -> QueuePageRequest?
+
+    /// Sorts new rows, or updates `order` if they are sorted already.
+    func arrange(_ rows: inout [ObjectRow], _ order: inout ListOrder?, _ listing: Listing, _ monitor: MonitorState)
+
+    /// Whether the broker has left out objects because of a filter.
+    func isFiltered(_ monitor: MonitorState) -> Bool
+
+    /// How many objects are listed, and by which filter: the title of the list.
+    func summary(_ scope: ListScope, _ state: any PanelContext) -> [(String, ThemeRole)]
+
+    /// The totals of all objects that pass the filter, if they are known although only a page is loaded.
+    func totals(_ state: any PanelContext) -> String?
+
+    /// How many objects the filter that is being typed lets pass, if it is applied to more than those that are loaded.
+    func matches(_ text: String, _ monitor: MonitorState) -> String?
+
+    /// The objects of this name, if names are known beyond the loaded objects.
+    func objects(named name: String, _ monitor: MonitorState) -> [ObjectRef]?
+}
+
+/// Most lists know only what is loaded.
+extension ListArranger {
+    package func request(orderedBy order: ListOrder, _ state: any PanelContext) -> QueuePageRequest? { nil }
+    package func requestAfterFilter(_ state: any PanelContext) -> QueuePageRequest? { nil }
+    package func request(turning step: Int, _ state: any PanelContext) -> QueuePageRequest? { nil }
+    package func totals(_ state: any PanelContext) -> String? { nil }
+
+    package func matches(_ text: String, _ monitor: MonitorState) -> String? { nil }
+
+    package func objects(named name: String, _ monitor: MonitorState) -> [ObjectRef]? { nil }
+}
+
+/// Sorts and filters the loaded rows in the console.
+package struct LocalArranger: ListArranger {
+    package let sendsFilter = false
+
+    package init() {}
+
+    package func sortKeys(_ columns: [Column<ObjectRow>]) -> [SortKey] {
+        columns.enumerated().map { SortKey(title: $0.element.wholeTitle, column: $0.offset) }
+    }
+
+    package func wantedOrder(_ state: any PanelContext) -> ListOrder? { state.list.order }
+
+    package func arrange(
+        _ rows: inout [ObjectRow], _ order: inout ListOrder?, _ listing: Listing, _ monitor: MonitorState
+    ) {
+        if let order { rows = listing.columns[order.key].sorted(rows, descending: order.isDescending) }
+    }
+
+    package func isFiltered(_ monitor: MonitorState) -> Bool { false }
+
+    package func summary(_ scope: ListScope, _ state: any PanelContext) -> [(String, ThemeRole)] {
+        let list = state.list
+        var parts = [(list.panel.count(list.rows.count, of: scope.total), ThemeRole.title)]
+        if !scope.isWhole {
+            parts.append(("sort and filter cover only the \(scope.loaded.grouped) loaded", .warning))
+        }
+        if !list.filter.isEmpty { parts.append(("filter \(list.filter)", .badge)) }
+        return parts
+    }
+}

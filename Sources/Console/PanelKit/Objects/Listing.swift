@@ -1,0 +1,147 @@
+/// The objects that a panel lists: where they are, and how they become rows. It hides their type from the list view.
+package final class Listing: Sendable {
+    /// The columns that are shown, from the left.
+    package let columns: [Column<ObjectRow>]
+    /// Sorts and filters the objects.
+    package let arranger: any ListArranger
+    /// What the list can be sorted by.
+    package let sortKeys: [SortKey]
+    /// The order that the list begins with.
+    package let firstOrder: ListOrder
+    /// The action that creates an object, which an empty list suggests; nil for none.
+    package let creating: Action?
+    /// How to create an object if no action does, for an empty list; nil for no hint.
+    package let emptyHint: String?
+    /// The explanation of the selected row.
+    package let words: @Sendable (any PanelContext) -> RowDescription?
+    /// The rows of the loaded objects.
+    package let rows: @Sendable (any PanelContext) -> [ObjectRow]
+    /// The rows that pass a filter, and the error in the filter. A filter with an error hides no row.
+    let passing: @Sendable ([ObjectRow], _ filter: String) -> (rows: [ObjectRow], error: String?)
+    package let filterHelp: [(form: String, meaning: String)]
+    /// How much of the list is loaded; nil if nothing is.
+    package let scope: @Sendable (any PanelContext) -> ListScope?
+    package let freshness: @Sendable (any PanelContext) -> Freshness
+    /// Why the list is missing; nil if it is loaded.
+    package let refusal: @Sendable (any PanelContext) -> EndpointError?
+    /// Adds the objects to a snapshot in JSON, under a name.
+    package let write: @Sendable (any PanelContext, _ name: String, inout SnapshotDocument) -> Void
+
+    /// The loaded objects, which commands can name: `:purge orders.eu`.
+    package let objects: @Sendable (any PanelContext) -> [ObjectRef]
+    /// An object that a command names and that is not loaded; nil if all objects are always loaded. Its vhost is
+    /// ignored if such objects belong to none.
+    package let unlisted: @Sendable (ObjectID) -> ObjectRef?
+
+    /// The totals of the rows, for the line above them; empty if there are none.
+    package let totals: @Sendable ([ObjectRow]) -> String
+    /// Makes the table to export from the rows; nil to export the values of the columns.
+    package let export: (@Sendable ([ObjectRow]) -> TableExport)?
+
+    /// Draws the rows in place of ``ObjectListView/drawTable(_:_:in:offset:selected:_:)``; nil for a plain table.
+    package let drawTable: DrawTable?
+    package typealias DrawTable =
+        @Sendable (ObjectList, any PanelContext, Rect, _ offset: Int, _ selected: Int?, inout Canvas) -> Void
+
+    /// Brings a row up to date just before it is drawn, if its cells depend on the time or on other rows.
+    package let refresh: @Sendable (inout ObjectRow, any PanelContext) -> Void
+
+    package init<Item: Sendable & Encodable, Shown: Sendable>(
+        _ columns: [Column<Shown>], firstOrder: ListOrder = ListOrder(key: 0),
+        drawTable: DrawTable? = nil, arranger: any ListArranger = LocalArranger(),
+        creating: Action? = nil, emptyHint: String? = nil,
+        items: @escaping @Sendable (any PanelContext) -> Sample<Page<Item>>,
+        ref: @escaping @Sendable (Item) -> ObjectRef,
+        objects: (@Sendable (any PanelContext) -> [ObjectRef])? = nil,
+        unlisted: @escaping @Sendable (ObjectID) -> ObjectRef?,
+        totals: @escaping @Sendable ([ObjectRow]) -> String = { _ in "" },
+        export: (@Sendable ([ObjectRow]) -> TableExport)? = nil,
+        words: @escaping @Sendable (any PanelContext) -> RowDescription? = { state in
+            state.list.selectedRow.map { RowDescription(text: $0.words, role: $0.role) }
+        },
+        refresh: @escaping @Sendable (inout ObjectRow, any PanelContext) -> Void = { _, _ in },
+        rows: @escaping @Sendable ([Item], any PanelContext) -> [Row<Shown>]
+    ) {
+        (self.firstOrder, self.drawTable) = (firstOrder, drawTable)
+        let columns = columns.map(\.erased)
+        self.columns = columns.filter(\.isShown)
+        self.arranger = arranger
+        sortKeys = arranger.sortKeys(self.columns)
+
+        self.creating = creating
+        self.emptyHint = emptyHint
+        self.words = words
+        self.refresh = refresh
+        // Where the broker filters too, it knows only the names.
+        let searchesColumns = !arranger.sendsFilter
+        self.rows = { state in
+            // The queues have their words already, and only the selected one needs them.
+            rows(items(state).value?.items ?? [], state).map {
+                ($0.words.isEmpty ? $0 : $0.explained(by: state.problems[$0.ref])).erased
+            }
+        }
+        passing = { all, text in
+            do {
+                return (try Filter(text, columns: columns, searchesColumns: searchesColumns).passing(all), nil)
+            } catch {
+                return (all, "\(error)")
+            }
+        }
+        filterHelp = Filter.help(columns: columns, searchesColumns: searchesColumns)
+        scope = { items($0).value?.scope }
+        freshness = { Freshness(items($0)) }
+        refusal = { items($0).refusal }
+        write = { state, name, document in document.add(name, page: items(state).value) }
+        self.objects = objects ?? { (items($0).value?.items ?? []).map(ref) }
+        self.unlisted = unlisted
+        self.totals = totals
+        self.export = export
+    }
+}
+
+extension TableExport {
+    /// The rows of a list.
+    package init(_ list: ObjectList) {
+        let listing = list.listing
+        self =
+            listing?.export?(list.rows)
+            ?? Self(name: list.panel.name, columns: listing?.columns ?? [], items: list.rows)
+    }
+}
+
+/// The age and state of a sample, without its value.
+package struct Freshness: Sendable {
+    package var sampledAt: Duration?
+    package var isStale: Bool
+    package var error: EndpointError?
+    package var interval: Duration
+    /// Whether the user has stopped the panel.
+    package var isFrozen = false
+
+    package init<Value>(_ sample: Sample<Value>) {
+        sampledAt = sample.sampledAt
+        isStale = sample.isStale
+        error = sample.error
+        interval = sample.interval
+    }
+}
+
+extension Sample {
+    /// Why there is no answer; nil if there is one.
+    package var refusal: EndpointError? { value == nil ? error : nil }
+
+    /// A list that the broker sends whole, as its only page.
+    package func page<Item: Sendable>() -> Sample<Page<Item>> where Value == [Item] {
+        map { Page(whole: $0) }
+    }
+}
+
+extension MonitorState {
+    /// Whether names are shown with their vhost: all vhosts are listed, and there are several.
+    package var showsVhost: Bool { listedQueues.vhost == nil && (vhosts.value?.count ?? 1) > 1 }
+}
+
+extension Sample {
+    /// Why a box has no rows of this list yet; nil if the list has arrived.
+    package var absence: String? { value == nil ? error?.message ?? "Loading …" : nil }
+}

@@ -1,0 +1,46 @@
+/// What the user's permissions hide: an empty list must not look as if there were no objects.
+extension MonitorState {
+    /// The user to whose objects the broker limits its totals and its lists of connections and channels; nil if it
+    /// shows those of all users.
+    package var ownerOfTotals: String? {
+        guard let user = capabilities?.user, !user.has(.monitoring) else { return nil }
+        return user.name
+    }
+
+    /// What permissions hide from a panel, as text; nil if nothing is known to be hidden.
+    package func hidden(from panel: PanelID) -> String? {
+        switch panel.hides {
+        case .nothing: return nil
+        case .otherUsers: return ownerOfTotals.map { "only for user \($0)" }
+        case .otherVhosts:
+            guard wantedQueues.vhost == nil, let vhosts = vhosts.value else { return nil }
+            let closed = vhosts.filter(\.isClosed).map(\.name)
+            guard let first = closed.first else {
+                // Without the tag 'monitoring' the broker does not name the other vhosts.
+                return vhosts.isEmpty
+                    ? "no permission in any vhost" : ownerOfTotals.map { "only the vhosts of user \($0)" }
+            }
+            return "no permission in vhost \(first)" + (closed.count == 1 ? "" : " and \(closed.count - 1) more")
+        }
+    }
+
+    /// The text of an empty list.
+    package func emptyText(_ panel: PanelID) -> String {
+        let things = panel.plural
+        if areStatisticsOff, panel.hides == .otherUsers {
+            let count = panel == .connections ? overview.value?.objectTotals.connections : nil
+            let total = count.map { " It counts \($0.grouped) in all." } ?? ""
+            if count != 0 { return "The broker lists no \(things): its statistics are off.\(total)" }
+        }
+        if let owner = ownerOfTotals {
+            if panel.hides == .otherUsers {
+                return "User \(owner) has no \(things). The tag 'monitoring' shows those of all users."
+            }
+            if vhosts.value?.isEmpty == false { return "There are no \(things) in the vhosts of user \(owner)." }
+        }
+        if let hidden = hidden(from: panel) { return "No \(things) that this user may see: \(hidden)." }
+        // The user's permissions are known only once the vhosts have arrived.
+        if capabilities?.user != nil, vhosts.sampledAt == nil, vhosts.error == nil { return "Loading …" }
+        return "There are no \(things)."
+    }
+}

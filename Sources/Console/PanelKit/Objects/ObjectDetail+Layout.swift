@@ -1,0 +1,86 @@
+extension ObjectDetail {
+    /// The width of the labels before their values.
+    package static let labelWidth = 22
+    private static let minColumnWidth = 36
+    /// Blanks between two columns.
+    static let columnGap = 3
+
+    /// Adds a sentence, which ``wrapped(to:)`` breaks into lines.
+    package mutating func add(paragraph text: String, _ role: ThemeRole = .text) {
+        lines.append(.row(text.split(whereSeparator: \.isWhitespace).joined(separator: " "), role, nil))
+    }
+
+    /// The detail with its sentences broken at a width. Names and the lines of tables stay whole.
+    package func wrapped(to width: Int) -> ObjectDetail {
+        var detail = self
+        detail.lines = lines.flatMap { line -> [Line] in
+            guard line.width > width else { return [line] }
+            switch line {
+            case .row(let text, let role, nil) where text.contains(" ") && !text.contains("  "):
+                return TextWidth.wrap(text, max(10, width - 2), limit: 40).map { .row($0, role, nil) }
+            case .figure(let label, let value, let role) where value.contains(" "):
+                return TextWidth.wrap(value, max(10, width - Self.labelWidth - 2), limit: 40).enumerated()
+                    .map { .figure($0 == 0 ? label : "", $1, role) }
+            default: return [line]
+            }
+        }
+        return detail
+    }
+
+    /// How many columns the lines can flow in without a cut.
+    func columnCount(width: Int) -> Int {
+        if needsWholeWidth { return 1 }
+        let widest = lines.reduce(Self.minColumnWidth) { max($0, $1.width) }
+        return min(4, max(1, (width + Self.columnGap) / (widest + Self.columnGap)))
+    }
+
+    /// The indices of the lines in each column, for columns that are as low as possible. A column ends before a head
+    /// if that fits into `maxRows`.
+    package func columns(width: Int, maxRows: Int) -> [Range<Int>] {
+        let count = columnCount(width: width)
+        let even = max(1, (lines.count + count - 1) / count)
+        // The blank between two columns takes no row, so fewer rows than an even share may do.
+        for height in stride(from: max(1, min(even, maxRows)), through: min(maxRows, even + 6), by: 1) {
+            let columns = columnsOfParts(height: height)
+            if columns.count <= count { return columns }
+        }
+        return Self.columns(of: lines.indices, height: max(1, min(even, maxRows)), count: count)
+    }
+
+    /// Lines in columns of one height, as many as fit.
+    package static func columns(of lines: Range<Int>, height: Int, count: Int) -> [Range<Int>] {
+        stride(from: lines.lowerBound, to: lines.upperBound, by: height).prefix(count)
+            .map { $0..<min($0 + height, lines.upperBound) }
+    }
+
+    private func columnsOfParts(height: Int) -> [Range<Int>] {
+        var (columns, start): ([Range<Int>], Int) = ([], 0)
+        while start < lines.count {
+            let limit = min(start + height, lines.count)
+            let blank = limit == lines.count ? nil : (start + 1...limit).last { lines[$0] == .empty }
+            columns.append(start..<(blank ?? limit))
+            start = blank.map { $0 + 1 } ?? limit
+        }
+        return columns
+    }
+}
+
+extension ObjectDetail.Line {
+    /// The columns that the line needs.
+    package var width: Int {
+        switch self {
+        case .head(let text): TextWidth.of(text)
+        case .figure(let label, let value, _):
+            max(ObjectDetail.labelWidth, TextWidth.of(label)) + 2 + TextWidth.of(value)
+        case .row(let text, _, _): TextWidth.of(text) + 2
+        case .empty: 0
+        }
+    }
+}
+
+extension PanelContext {
+    /// The open object as the screen shows it; nil if none is open, or if it is not loaded.
+    package var openDetail: ObjectDetail? {
+        list.opened.flatMap { list.type?.detail($0, self) }?.wrapped(to: panelSize.columns - 4)
+    }
+}

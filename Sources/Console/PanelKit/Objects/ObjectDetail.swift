@@ -1,0 +1,122 @@
+/// The details of one object, as lines under heads: everything the broker reports of it, and the objects that belong to
+/// it.
+package struct ObjectDetail: Sendable {
+    package enum Line: Hashable, Sendable {
+        case head(String)
+        /// A label and its value.
+        case figure(String, String, ThemeRole)
+        /// A line of a table; it may have a link.
+        case row(String, ThemeRole, Link?)
+        case empty
+
+        /// Its link; nil if it has none.
+        package var link: Link? { if case .row(_, _, let link) = self { link } else { nil } }
+    }
+
+    /// The link of a line.
+    package struct Link: Hashable, Sendable {
+        /// The binding that it stands for.
+        package var binding: BindingInfo?
+        package var opens: ObjectRef?
+
+        package init(binding: BindingInfo? = nil, opens: ObjectRef? = nil) {
+            (self.binding, self.opens) = (binding, opens)
+        }
+    }
+
+    package var lines: [Line]
+    /// What a person calls the object; nil for its name.
+    package var title: String?
+    /// Whether its lines are too long to flow in columns.
+    package var needsWholeWidth = false
+
+    package mutating func head(_ text: String) {
+        if !lines.isEmpty { lines.append(.empty) }
+        lines.append(.head(text))
+    }
+
+    /// Adds a value; nil is shown as not provided.
+    package mutating func add(_ label: String, _ value: String?, _ role: ThemeRole = .text) {
+        lines.append(.figure(label, value ?? Figures.notProvided, value == nil ? .dim : role))
+    }
+
+    /// Adds yes or no.
+    package mutating func add(_ label: String, flag: Bool?) { add(label, flag.map { $0 ? "yes" : "no" }) }
+
+    /// Adds a counter with its rate.
+    package mutating func add(_ label: String, _ measured: Measured?, _ role: ThemeRole = .text) {
+        add(label, measured.map { "\($0.value.grouped)  \(Figures.rate($0.rate))/s" }, role)
+    }
+
+    /// Adds every argument on a line of its own, by name.
+    package mutating func add(arguments: [String: JSONValue], _ title: String) {
+        guard !arguments.isEmpty else { return }
+        head(title)
+        for (name, value) in arguments.sorted(by: { $0.key < $1.key }) { add(name, "\(value)") }
+    }
+
+    /// Adds the message counters.
+    package mutating func add(_ stats: MessageStats?) {
+        guard let stats else { return }
+        head("MESSAGES")
+        for (label, measured) in [
+            ("published", stats.publish), ("confirmed", stats.confirm), ("delivered", stats.deliver),
+            ("delivered, auto ack", stats.deliverNoAck), ("basic.get", stats.get),
+            ("basic.get, auto ack", stats.getNoAck),
+            ("basic.get, empty", stats.getEmpty), ("acknowledged", stats.ack), ("redelivered", stats.redeliver),
+            ("returned", stats.returnUnroutable), ("dropped, unroutable", stats.dropUnroutable),
+        ] where measured != nil {
+            add(label, measured)
+        }
+    }
+
+    /// Adds consumers, one a line.
+    package mutating func add(consumers: [ConsumerInfo]?) {
+        guard let consumers else { return }
+        head("CONSUMERS \(consumers.count)")
+        for consumer in consumers {
+            let prefetch = consumer.prefetchCount.map { $0 == 0 ? "∞" : "\($0)" } ?? Figures.notProvided
+            let place = consumer.queue.map { "of \($0.name)" } ?? ""
+            let acks = consumer.ackRequired == false ? "auto ack" : "acks"
+            let link = consumer.queue.map { Link(opens: .queue($0)) }
+            lines.append(.row("\(consumer.consumerTag)  \(place)  prefetch \(prefetch)  \(acks)", .text, link))
+        }
+    }
+
+    /// Adds bindings, one a line, each with a link.
+    package mutating func add(bindings: [BindingInfo], _ title: String, _ end: BindingInfo.End) {
+        head("\(title) \(bindings.count)")
+        for binding in bindings { lines.append(.row(binding.line(to: end), .text, binding.link(to: end))) }
+    }
+
+    package init(lines: [Line] = []) { self.lines = lines }
+}
+
+extension BindingInfo {
+    /// One end of a binding, as seen from the other end.
+    package enum End { case source, destination }
+
+    /// The text of the binding, as seen from the other end.
+    package func line(to end: End) -> String {
+        let arguments = arguments.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
+        let key = routingKey.isEmpty ? "" : "  key \(routingKey)"
+        let name =
+            switch end {
+            case .destination: "→ \(destinationType.rawValue) \(destination)"
+            case .source: source.isEmpty ? "← the default exchange" : "← exchange \(source)"
+            }
+        return name + key + (arguments.isEmpty ? "" : "  " + arguments.joined(separator: " "))
+    }
+
+    /// The link of its line. Bindings of the default exchange cannot be removed, so their link contains no binding.
+    package func link(to end: End) -> ObjectDetail.Link {
+        let opens: ObjectRef =
+            switch end {
+            case .source: .exchange(ObjectID(vhost: vhost, name: source))
+            case .destination where destinationType == .exchange:
+                .exchange(ObjectID(vhost: vhost, name: destination))
+            case .destination: .queue(QueueID(vhost: vhost, name: destination))
+            }
+        return ObjectDetail.Link(binding: source.isEmpty ? nil : self, opens: opens)
+    }
+}

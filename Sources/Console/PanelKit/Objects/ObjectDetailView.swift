@@ -1,0 +1,98 @@
+/// Draws everything that is known of one object, a screen at a time, and its charts below.
+package enum ObjectDetailView {
+    package static func draw(_ ref: ObjectRef, _ state: any PanelContext, _ canvas: inout Canvas) {
+        let (whole, detail) = (Rect(canvas.size), state.openDetail)
+        var box = TitledBox("\(ref.noun) \(detail?.title ?? ref.name)", isFocused: true)
+        guard let detail else {
+            let isLoading = state.list.listing?.freshness(state).sampledAt == nil
+            let missing = "Not found, or hidden from this user. \(state.keyName(of: .back)) goes back."
+            box.drawBorder(in: whole, &canvas)
+            let words = RowDescription(text: state.problem ?? (isLoading ? "Loading …" : missing), role: .dim)
+            words.draw(in: TitledBox.inside(whole), &canvas)
+            return
+        }
+        var charts = state.charts(of: ref)
+        var area = whole.top(boxHeight(detail, hasCharts: !charts.isEmpty, canvas.size))
+        if charts.isEmpty || (state.isTall && whole.rows - area.rows > TimeChart.maxRows(of: charts)) {
+            area = RelatedObjects.fill(whole, under: neededRows(detail, in: whole.size), state, &canvas) {
+                state.relatedObjects(of: ref).with(charts)
+            }
+            charts = []
+        }
+        let inside = TitledBox.inside(area)
+        let count = detail.columnCount(width: inside.columns)
+        var columns = detail.columns(width: inside.columns, maxRows: inside.rows)
+        if detail.lines.count > inside.rows * count {
+            let top = state.list.detail.top(height: inside.rows * count, count: detail.lines.count)
+            columns = ObjectDetail.columns(of: top..<detail.lines.count, height: max(1, inside.rows), count: count)
+        }
+        let hidden = detail.lines.count - (columns.last?.upperBound ?? 0)
+        if hidden > 0 { (box.note, box.noteRole) = ("\(hidden) more", .key) }
+        box.drawBorder(in: area, &canvas)
+        draw(detail, columns, selected: state.isSnapshot ? nil : state.list.detail.line, state, in: inside, &canvas)
+        TimeChart.draw(charts, state, in: whole.below(area.rows), &canvas)
+    }
+
+    /// Draws lines of a detail in columns.
+    package static func draw(
+        _ detail: ObjectDetail, _ columns: [Range<Int>], selected: Int? = nil, _ state: any PanelContext, in area: Rect,
+        _ canvas: inout Canvas
+    ) {
+        let step = (area.columns + ObjectDetail.columnGap) / detail.columnCount(width: area.columns)
+        for (place, indices) in columns.enumerated() {
+            for (row, index) in zip(area.row..<area.endRow, indices) {
+                let line = Rect(
+                    column: area.column + place * step, row: row, columns: step - ObjectDetail.columnGap, rows: 1)
+                draw(
+                    detail.lines[index], isOld: state.showsOldFigures, isSelected: index == selected, in: line, &canvas)
+            }
+        }
+    }
+
+    /// Draws one line in its place.
+    package static func draw(
+        _ line: ObjectDetail.Line, isOld: Bool, isSelected: Bool = false, in area: Rect, _ canvas: inout Canvas
+    ) {
+        let (column, row, width) = (area.column, area.row, area.columns)
+        switch line {
+        case .head(let text): canvas.put(TextWidth.cutEnd(text, width), .header, column: column, row: row)
+        case .figure(let label, let value, let role):
+            // A long label takes only the room that its value leaves.
+            let labelWidth = max(ObjectDetail.labelWidth, min(TextWidth.of(label), width - 2 - TextWidth.of(value)))
+            canvas.put(TextWidth.cutEnd(label, labelWidth), .dim, column: column, row: row)
+            canvas.put(
+                TextWidth.cutMiddle(value, max(0, width - labelWidth - 2)), isOld ? .stale : role,
+                column: column + labelWidth + 2, row: row)
+        case .row(let text, let role, _):
+            canvas.put(
+                TextWidth.cutMiddle(text, max(0, width - 2)), isOld ? .stale : role, column: column + 2, row: row)
+        case .empty: break
+        }
+        if isSelected, line.link != nil {
+            canvas.put(">", .key, column: column, row: row)
+            canvas.restyle(area, .selection)
+        }
+    }
+
+    /// The rows of the box with the lines. The charts get the rest: a quarter of a tall panel at least, and on a low
+    /// panel only what the lines leave.
+    private static func boxHeight(_ detail: ObjectDetail, hasCharts: Bool, _ size: Size) -> Int {
+        guard hasCharts else { return size.rows }
+        let most = size.rows < 24 ? size.rows : size.rows - size.rows / 4
+        let needed = neededRows(detail, in: Size(columns: size.columns, rows: most))
+        return size.rows - needed < TimeChart.minRows ? size.rows : needed
+    }
+
+    /// The rows of a box with as many lines as fit into a size.
+    private static func neededRows(_ detail: ObjectDetail, in size: Size) -> Int {
+        2 + (detail.columns(width: size.columns - 4, maxRows: size.rows - 2).map(\.count).max() ?? 1)
+    }
+
+    /// How many lines of the open object a screen shows.
+    package static func height(_ state: any PanelContext) -> Int {
+        guard let ref = state.list.opened, let detail = state.openDetail else { return 1 }
+        let hasCharts = !state.charts(of: ref).isEmpty
+        let rows = boxHeight(detail, hasCharts: hasCharts, state.panelSize) - 2
+        return max(1, rows) * detail.columnCount(width: state.panelSize.columns - 4)
+    }
+}

@@ -1,0 +1,195 @@
+/// The state of a panel's list: its rows, the selection, the marks, the filter, the sort order and the open object.
+///
+/// The selection is an identity, never a row number, because rows appear, disappear and move.
+package struct ObjectList: Sendable {
+    package let panel: PanelID
+    /// Nil for a panel that is no list.
+    package let type: (any ListPanel.Type)?
+    /// All loaded objects, before the filter.
+    package private(set) var loaded: [ObjectRow] = []
+    /// The objects that are shown, in their order.
+    package private(set) var rows: [ObjectRow] = []
+    /// The totals of the rows, as text. Like the next figure, they are made only while the panel is open.
+    package private(set) var totals = ""
+    /// Whether the rows are of more than one vhost.
+    private(set) var hasSeveralVhosts = false
+    /// The width of the longest text in each column.
+    package private(set) var longestCells: [Int] = []
+    /// The error in the filter, or in the one that is being typed.
+    package private(set) var filterError: String?
+    /// The selected object; nil only while there are no rows.
+    package private(set) var selection: ObjectRef?
+    /// The row number of the selection.
+    package private(set) var cursor = 0
+    /// Which rows are on the screen.
+    package var window = RowWindow()
+    /// How many columns are scrolled out at the left.
+    package var firstColumn = 0
+    /// The current filter.
+    package var filter = ""
+    /// Whether only rows that need attention are shown.
+    package var problemsOnly = false
+    /// The order of the rows; nil if they are in the order of the broker.
+    package var order: ListOrder?
+    /// The object that is open in detail, which need not be listed.
+    package var opened: ObjectRef?
+    /// The part of the detail that receives the keys, and the selection in it.
+    package private(set) var pane = 0
+    package var detail = DetailCursor()
+    /// The objects that are marked, among those listed.
+    package private(set) var marks: Set<ObjectRef> = []
+    /// Where a range of marks begins.
+    private var markedFrom: ObjectRef?
+    /// Whether the user has chosen a row. Until then, the first row is always selected.
+    private var isChosen = false
+    /// An object that the user has just created. It is selected once it is listed, unless the user selects another
+    /// first.
+    package var awaited: ObjectRef?
+    /// Where to put the selection when another page arrives.
+    private var landing = Landing.stay
+
+    private enum Landing { case stay, first, last }
+
+    package init(_ panel: PanelID, type: (any ListPanel.Type)?) {
+        (self.panel, self.type) = (panel, type)
+        order = type?.listing.firstOrder ?? ListOrder(key: 0)
+    }
+
+    package var listing: Listing? { type?.listing }
+
+    /// The line that is selected first in each part of a detail.
+    package var paneStarts: [Int] { type?.paneStarts ?? [0] }
+
+    /// The object that actions are about.
+    package var target: ObjectRef? { opened ?? selection }
+
+    package var selectedRow: ObjectRow? { rows.indices.contains(cursor) ? rows[cursor] : nil }
+
+    // MARK: Updates
+
+    /// Updates the rows from the monitor. `preview` is a filter that is being typed. `frozen`, while a dialog is open,
+    /// keeps the rows and their order; only their values change. With `hasSameObjects` only the filter has changed.
+    package mutating func update(_ state: any PanelContext, preview: String?, frozen: Bool, hasSameObjects: Bool) {
+        guard let listing else { return }
+        if !hasSameObjects { loaded = listing.rows(state) }
+        // Once the monitor has dropped the list, the panel shows no rows, also under a dialog.
+        if frozen, listing.scope(state) != nil {
+            let fresh = Dictionary(loaded.map { ($0.ref, $0) }, uniquingKeysWith: { first, _ in first })
+            rows = rows.map { fresh[$0.ref] ?? $0 }
+        } else {
+            (rows, filterError) = listing.passing(loaded, preview ?? filter)
+            listing.arranger.arrange(&rows, &order, listing, state.monitor)
+            // Urgent rows come first, in every sort order.
+            if problemsOnly {
+                let urgent = rows.filter(\.isUrgent).sorted { $0.role == .critical && $1.role != .critical }
+                rows = urgent + rows.filter { $0.isProblem && !$0.isUrgent }
+            }
+            // Remove the marks of objects that are no longer listed: otherwise an action would hit objects that the
+            // user does not see.
+            if !marks.isEmpty { marks.formIntersection(rows.map(\.ref)) }
+        }
+        hasSeveralVhosts = rows.contains { $0.ref.id.vhost !== rows[0].ref.id.vhost }
+        // A page of queues names the vhosts only if it has several.
+        if listing.arranger.sendsFilter { for place in rows.indices { rows[place].showsVhost = hasSeveralVhosts } }
+        if panel == state.panel {
+            (totals, longestCells) = (listing.totals(rows), Table.longestCells(of: rows, in: listing.columns))
+        }
+        settleSelection()
+        if !frozen, let awaited, let row = rows.firstIndex(where: { $0.ref == awaited }) { select(row: row) }
+    }
+
+    private mutating func settleSelection() {
+        switch landing {
+        case .first: cursor = 0
+        case .last: cursor = rows.count - 1
+        case .stay:
+            if !isChosen {
+                cursor = 0
+            } else if let place = rows.firstIndex(where: { $0.ref == selection }) {
+                cursor = place
+                return
+            }
+        }
+        landing = .stay
+        cursor = min(max(0, cursor), max(0, rows.count - 1))
+        selection = selectedRow?.ref
+    }
+
+    // MARK: Moving
+
+    /// Moves the selection by rows, within those that are loaded.
+    package mutating func move(by step: Int) { select(row: cursor + step) }
+
+    /// Selects the row at an index, or the nearest row.
+    package mutating func select(row: Int) {
+        guard !rows.isEmpty else { return }
+        (isChosen, awaited) = (true, nil)
+        cursor = min(max(0, row), rows.count - 1)
+        selection = rows[cursor].ref
+        window.release()
+    }
+
+    /// Selects the row of an object, and returns whether it is listed.
+    @discardableResult
+    package mutating func select(_ ref: ObjectRef) -> Bool {
+        rows.firstIndex { $0.ref == ref }.map { select(row: $0) } != nil
+    }
+
+    /// Keeps the selected object selected when rows move, because the user is working with it.
+    package mutating func keepSelection() { (isChosen, awaited) = (true, nil) }
+
+    /// Selects the first row of the next page, or the last one of the previous page, once it arrives.
+    package mutating func land(afterTurning step: Int) { landing = step > 0 ? .first : .last }
+
+    /// The first row to show in a window of `height` rows, so that the selection is visible.
+    package func top(height: Int) -> Int { window.top(cursor: cursor, count: rows.count, height: height) }
+
+    /// Brings the selection onto the screen.
+    package mutating func settleWindow(height: Int) { window.settle(cursor: cursor, count: rows.count, height: height) }
+
+    // MARK: Detail
+
+    /// Opens an object, which need not be listed. If it is, going back leads to its row.
+    package mutating func open(_ ref: ObjectRef) {
+        keepSelection()
+        if ref != selection, let row = rows.firstIndex(where: { $0.ref == ref }) { select(row: row) }
+        opened = ref
+        pane = 0
+        detail = DetailCursor(line: paneStarts[0])
+    }
+
+    /// Goes to another section of the detail.
+    package mutating func turnPane(_ step: Int) {
+        pane = (pane + step + paneStarts.count) % paneStarts.count
+        detail = DetailCursor(line: paneStarts[pane])
+    }
+
+    // MARK: Marks
+
+    /// Marks the selected object, or unmarks it.
+    package mutating func toggleMark() {
+        guard let selection else { return }
+        keepSelection()
+        if marks.remove(selection) == nil { marks.insert(selection) }
+        markedFrom = selection
+    }
+
+    /// Marks everything from the last mark to the selection.
+    package mutating func markRange() {
+        guard let from = rows.firstIndex(where: { $0.ref == markedFrom ?? selection }) else { return }
+        keepSelection()
+        marks.formUnion(rows[min(from, cursor)...max(from, cursor)].map(\.ref))
+        markedFrom = selection
+    }
+
+    /// Marks every row that is listed.
+    package mutating func markAll() { marks = Set(rows.map(\.ref)) }
+
+    /// Inverts the marks of the listed rows.
+    package mutating func invertMarks() { marks = Set(rows.map(\.ref)).subtracting(marks) }
+
+    package mutating func clearMarks() {
+        marks = []
+        markedFrom = nil
+    }
+}

@@ -1,0 +1,128 @@
+/// Draws the list of a panel, or the object that is open in it. Touches only the rows on the screen.
+package enum ObjectListView {
+    package static func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
+        guard let panel = state.list.type else { return }
+        if let ref = state.list.opened { return panel.drawDetail(ref, state, &canvas) }
+        let listing = panel.listing
+        let (layout, list) = (state.listLayout, state.list)
+        drawBorder(listing, state, in: layout.box, &canvas)
+        (listing.drawTable ?? drawTable)(
+            list, state, layout.table, list.top(height: layout.rowCount),
+            list.rows.isEmpty || state.isSnapshot ? nil : list.cursor, &canvas)
+        if list.rows.isEmpty { drawEmpty(listing, state, in: TitledBox.inside(layout.box).below(1), &canvas) }
+        guard let area = layout.preview, let row = list.selectedRow else { return }
+        let name = listing.columns.first(where: \.isName)?.text(row, .max) ?? row.ref.name
+        let preview = area.rows > Preview.sentenceRows ? panel.preview(row.ref, state) : Preview()
+        preview.draw(row.ref, name, words: problem(listing, state) ?? listing.words(state), state, in: area, &canvas)
+    }
+
+    // MARK: Border
+
+    /// Draws the border with how much is listed and the totals, or with the filter that is being typed.
+    private static func drawBorder(_ listing: Listing, _ state: any PanelContext, in box: Rect, _ canvas: inout Canvas)
+    {
+        let (list, scope) = (state.list, listing.scope(state))
+        let title = scope == nil && state.typedFilter == nil ? list.panel.plural : ""
+        TitledBox(title, isFocused: true).drawBorder(in: box, &canvas)
+        if let field = state.typedFilter { return drawFilter(field, listing, state, in: box, &canvas) }
+        guard let scope else { return }
+        var parts = listing.arranger.summary(scope, state)
+        if let error = filterError(list.filter, state) { parts = [("not filtered: \(error)", .critical)] }
+        if list.window.keepsRowInPlace { parts.append(("row kept in place", .dim)) }
+        if !list.marks.isEmpty { parts.append(("\(list.marks.count) marked", .badge)) }
+        if list.problemsOnly { parts.append((scope.isWhole ? "only problems" : "only problems of this page", .badge)) }
+        if !list.rows.isEmpty, let hidden = state.monitor.hidden(from: list.panel) { parts.append((hidden, .warning)) }
+        // A part that the upper border would cut stands in the lower one.
+        var room = box.columns - 4
+        let upper = parts.prefix { part in
+            room -= TextWidth.of(part.0) + 2
+            return room >= 0
+        }.count
+        canvas.putInBorder(Array(parts.prefix(max(1, upper))), column: 2, row: box.row, of: box)
+        canvas.putInBorder(Array(parts.dropFirst(max(1, upper))), column: 2, row: box.endRow - 1, of: box)
+        guard !list.totals.isEmpty else { return }
+        let totals = listing.arranger.totals(state) ?? (scope.isWhole ? "" : "this page: ") + list.totals
+        canvas.putInCorner([totals], .text, of: box)
+    }
+
+    /// The error of a filter on the loaded rows, or else on the queues that only the monitor knows.
+    private static func filterError(_ text: String, _ state: any PanelContext) -> String? {
+        let counted = state.panel == .queues ? state.monitor.counted : nil
+        return state.list.filterError ?? (counted?.filter == text ? counted?.filterError : nil)
+    }
+
+    private static func drawFilter(
+        _ field: TextField, _ listing: Listing, _ state: any PanelContext, in box: Rect, _ canvas: inout Canvas
+    ) {
+        let width = min(40, box.columns / 2 - 4)
+        canvas.put("/", .key, column: 2, row: box.row)
+        canvas.put(field: field, column: 3, row: box.row, width: width)
+        let loaded = listing.scope(state)?.loaded ?? 0
+        let matches =
+            listing.arranger.matches(field.text, state.monitor)
+            ?? "\(state.list.rows.count.grouped) of \(loaded.grouped) loaded match"
+        let error = filterError(field.text, state)
+        canvas.putInBorder(
+            [(error ?? matches, error == nil ? .dim : .critical)], column: 3 + width, row: box.row, of: box)
+    }
+
+    // MARK: Table
+
+    /// Draws the heads and as many rows as fit, from `offset` on.
+    package static func drawTable(
+        _ list: ObjectList, _ state: any PanelContext, in area: Rect, offset: Int, selected: Int?,
+        _ canvas: inout Canvas
+    ) {
+        let rows = list.rows.dropFirst(offset).lazy.map { row in
+            var row = row
+            list.listing?.refresh(&row, state)
+            return row
+        }
+        state.table(of: list).draw(
+            rows, in: area, selected: selected.map { $0 - offset }, isOld: state.showsOldFigures,
+            isMarked: { list.marks.contains($0.ref) }, &canvas)
+    }
+
+    private static func drawEmpty(_ listing: Listing, _ state: any PanelContext, in area: Rect, _ canvas: inout Canvas)
+    {
+        if let error = missing(listing, state) {
+            return RowDescription(text: error.message, role: .critical).draw(in: area, &canvas)
+        }
+        let words = RowDescription(text: emptyText(listing, state), role: .dim)
+        words.draw(in: area, &canvas)
+        let rest = area.below(words.lines(width: area.columns, limit: area.rows).count)
+        (problem(listing, state) ?? listing.words(state))?.draw(in: rest, &canvas)
+    }
+
+    private static func emptyText(_ listing: Listing, _ state: any PanelContext) -> String {
+        guard listing.scope(state) != nil else {
+            return state.problem == nil ? "Loading from \(state.monitor.endpoint) …" : ""
+        }
+        if !state.list.filter.isEmpty || state.list.problemsOnly {
+            return "No \(state.panel.noun ?? "") matches the filter. \(state.keyName(of: .back)) clears it."
+        }
+        if let field = state.typedFilter, !field.text.isEmpty {
+            if listing.arranger.matches(field.text, state.monitor) != nil {
+                return "No \(state.panel.noun ?? "") matches."
+            }
+            return "No loaded \(state.panel.noun ?? "") matches."
+                + (listing.arranger.sendsFilter ? " Enter asks the broker." : "")
+        }
+        let text = state.monitor.emptyText(state.panel)
+        if let hint = listing.emptyHint { return "\(text) \(hint)" }
+        guard let creating = listing.creating, !state.writeGuard.isReadOnly else { return text }
+        return "\(text) \(state.keyName(of: creating)) declares one."
+    }
+
+    /// The error to show in place of the list.
+    private static func missing(_ listing: Listing, _ state: any PanelContext) -> EndpointError? {
+        let freshness = listing.freshness(state)
+        guard state.list.rows.isEmpty, let error = freshness.error else { return nil }
+        return freshness.sampledAt == nil || error.isRefusal ? error : nil
+    }
+
+    /// The problem of the endpoint, which replaces the explanation of the selected row.
+    private static func problem(_ listing: Listing, _ state: any PanelContext) -> RowDescription? {
+        (state.problem ?? listing.freshness(state).error?.message).map { RowDescription(text: $0, role: .critical) }
+    }
+}

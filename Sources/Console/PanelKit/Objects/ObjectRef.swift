@@ -1,0 +1,35 @@
+/// Identifies an object that a panel lists.
+package struct ObjectRef: Hashable, Sendable {
+    /// The panel that lists it.
+    package let panel: PanelID
+    /// Its vhost is empty if it belongs to none, such as a node.
+    package let id: ObjectID
+    /// Its kind. It distinguishes an exchange from the tree that starts there, and a policy from an operator policy of
+    /// the same name.
+    package let noun: String
+
+    package init(_ panel: PanelID, _ id: ObjectID, noun: String? = nil) {
+        self.panel = panel
+        self.id = id
+        self.noun = noun ?? panel.noun ?? ""
+    }
+
+    /// Its name for a person. Only the default exchange and the tree of all exchanges have none.
+    package var name: String {
+        guard id.name.isEmpty else { return id.name }
+        return id.vhost.isEmpty ? "of all exchanges" : "(default)"
+    }
+}
+
+extension ObjectRef {
+    package static func queue(_ id: QueueID) -> ObjectRef { ObjectRef(.queues, id) }
+    package static func exchange(_ id: ObjectID) -> ObjectRef { ObjectRef(.exchanges, id) }
+    package static func stream(_ id: QueueID) -> ObjectRef { ObjectRef(.streams, id) }
+    package static func channel(_ name: String) -> ObjectRef { ObjectRef(.channels, ObjectID(vhost: "", name: name)) }
+    package static func connection(_ name: String) -> ObjectRef {
+        ObjectRef(.connections, ObjectID(vhost: "", name: name))
+    }
+    package static func node(_ name: String) -> ObjectRef { ObjectRef(.nodes, ObjectID(vhost: "", name: name)) }
+    package static func user(_ name: String) -> ObjectRef { ObjectRef(.users, ObjectID(vhost: "", name: name)) }
+    package static func vhost(_ name: String) -> ObjectRef { ObjectRef(.vhosts, ObjectID(vhost: "", name: name)) }
+}

@@ -1,0 +1,93 @@
+/// What a panel shows of the selected row under its list: a box with the row's sentence and its detail, then charts.
+package struct Preview {
+    /// A box that stands beside the detail, or under it on a narrow screen.
+    package struct Aside {
+        package let size: Size
+        package let draw: (Rect, inout Canvas) -> Void
+
+        package init(size: Size, draw: @escaping (Rect, inout Canvas) -> Void) { (self.size, self.draw) = (size, draw) }
+    }
+
+    package var detail: ObjectDetail?
+    package var charts: [TimeChart]
+    package var aside: Aside?
+    /// Whether the last lines of the detail matter more than the first.
+    package var showsEnd: Bool
+
+    package init(detail: ObjectDetail? = nil, charts: [TimeChart] = [], aside: Aside? = nil, showsEnd: Bool = false) {
+        (self.detail, self.charts, self.aside, self.showsEnd) = (detail, charts, aside, showsEnd)
+    }
+
+    /// The rows of a box with a sentence of two lines. A lower area needs no detail and no charts.
+    static let sentenceRows = 4
+    /// The least width of the detail's box beside another box.
+    private static let minWidth = 76
+
+    package func draw(
+        _ ref: ObjectRef, _ name: String, words: RowDescription?, _ state: any PanelContext, in area: Rect,
+        _ canvas: inout Canvas
+    ) {
+        var (rest, width, minRows) = (area, area.columns, 0)
+        var beside: Aside?
+        if let aside, area.columns - aside.size.columns >= Self.minWidth, area.rows >= aside.size.rows {
+            (beside, width, minRows) = (aside, area.columns - aside.size.columns, aside.size.rows)
+        } else if let aside, area.rows - aside.size.rows >= Self.sentenceRows {
+            rest = area.top(area.rows - aside.size.rows)
+            aside.draw(area.below(rest.rows), &canvas)
+        }
+        let shown = detail?.wrapped(to: width - 4) ?? ObjectDetail()
+        var sentence = words?.lines(width: width - 4, limit: min(4, rest.rows - 2)) ?? []
+        if rest.rows > Self.sentenceRows + 2, let words, detail?.begins(with: words.text) == true { sentence = [] }
+
+        let detailRows = shown.columns(width: width - 4, maxRows: rest.rows).map(\.count).max() ?? 0
+        let gap = sentence.isEmpty || detailRows == 0 ? 0 : 1
+        let needed = 2 + sentence.count + gap + detailRows
+        var charts = charts.filter(\.hasValues)
+        if state.isTall, rest.rows - max(minRows, needed) > TimeChart.maxRows(of: charts) {
+            rest = RelatedObjects.fill(rest, under: max(minRows, 3, needed), state, &canvas) {
+                state.relatedObjects(of: ref).with(charts)
+            }
+            charts = []
+        }
+        // Charts take what the lines leave, and from a long detail half of the area, or a quarter of a tall one.
+        let most = state.isTall ? rest.rows - max(TimeChart.minRows, rest.rows / 4) : rest.rows / 2
+        var height = max(minRows, 3, 2 + sentence.count, min(needed, most))
+        if charts.isEmpty || rest.rows - height < TimeChart.minRows { height = rest.rows }
+        TimeChart.draw(charts, state, in: rest.below(height), &canvas)
+        beside?.draw(Rect(column: width, row: rest.row, columns: area.columns - width, rows: height), &canvas)
+
+        let box = Rect(column: rest.column, row: rest.row, columns: width, rows: height)
+        let inside = TitledBox.inside(box)
+        for (row, text) in zip(inside.row..., sentence) {
+            canvas.put(text, words?.role ?? .text, column: inside.column, row: row)
+        }
+        let hidden = draw(shown, state, in: inside.below(sentence.count + (height >= needed ? gap : 0)), &canvas)
+        let more = "\(state.keyName(of: .open)) shows \(hidden) more \(hidden == 1 ? "line" : "lines")"
+        TitledBox(detail?.title ?? name, note: hidden > 0 && !state.isSnapshot ? more : nil)
+            .drawBorder(in: box, &canvas)
+    }
+
+    /// Draws the lines that fit, and returns how many do not.
+    private func draw(_ detail: ObjectDetail, _ state: any PanelContext, in area: Rect, _ canvas: inout Canvas) -> Int {
+        guard area.rows > 0 else { return detail.lines.count }
+        var columns =
+            showsEnd
+            ? [detail.lines.indices.suffix(area.rows)] : detail.columns(width: area.columns, maxRows: area.rows)
+        // A head without its lines says nothing.
+        if let last = columns.last, last.upperBound < detail.lines.count, case .head? = detail.lines[last].last {
+            columns[columns.count - 1] = last.dropLast()
+        }
+        ObjectDetailView.draw(detail, columns, state, in: area, &canvas)
+        return detail.lines.count - (columns.last?.upperBound ?? 0) + (columns.first?.lowerBound ?? 0)
+    }
+}
+
+extension ObjectDetail {
+    /// Whether the first lines say what a sentence says, so that a preview would say it twice.
+    fileprivate func begins(with sentence: String) -> Bool {
+        let texts = lines.prefix(4).compactMap { if case .row(let text, _, _) = $0 { text } else { nil } }
+        // A sentence begins with the name of its object, which the box has as its title.
+        let claim = sentence.split(separator: ": ", maxSplits: 1).last ?? ""
+        return !claim.isEmpty && texts.joined(separator: " ").lowercased().contains(claim.lowercased())
+    }
+}

@@ -1,0 +1,108 @@
+/// What a tall screen shows in the rows that a detail does not need: the object's charts, tables of related objects,
+/// and then the totals of the broker.
+package struct RelatedObjects {
+    /// Objects in a box, with the columns of their own panel.
+    package struct List {
+        private let title: String
+        private let count: Int
+        private let drawRows: (Rect, _ isOld: Bool, inout Canvas) -> Void
+
+        /// `row` is called only for the items on the screen. `empty` stands in place of no items.
+        package init<Item, Shown>(
+            _ title: String, _ items: [Item], _ columns: [Column<Shown>], empty: String = "None.",
+            row: @escaping (Item) -> Shown
+        ) {
+            (self.title, count) = (title, items.count)
+            drawRows = { box, isOld, canvas in
+                guard !items.isEmpty else {
+                    return RowDescription(text: empty, role: .dim).draw(in: TitledBox.inside(box), &canvas)
+                }
+                let area = Rect(column: box.column + 1, row: box.row + 1, columns: box.columns - 3, rows: box.rows - 2)
+                let (shown, columns) = (items.prefix(area.rows - 1).map(row), columns.filter(\.isShown))
+                Table(columns, longestCells: Table.longestCells(of: shown, in: columns))
+                    .draw(shown, in: area, isOld: isOld, &canvas)
+            }
+        }
+
+        package init<Item>(_ title: String, _ items: [Item], _ columns: [Column<Item>], empty: String = "None.") {
+            self.init(title, items, columns, empty: empty) { $0 }
+        }
+
+        /// With the border and the heads.
+        fileprivate var wantedRows: Int { Self.frame + count }
+        private static let frame = 3
+
+        fileprivate func draw(in area: Rect, isOld: Bool, _ canvas: inout Canvas) {
+            TitledBox(title, count: count == 0 ? nil : Figures.part(area.rows - Self.frame, of: count))
+                .drawBorder(in: area, &canvas)
+            drawRows(area, isOld, &canvas)
+        }
+    }
+
+    package var lists: [List]
+    package var charts: [TimeChart]
+
+    package init(lists: [List] = [], charts: [TimeChart] = []) { (self.lists, self.charts) = (lists, charts) }
+
+    /// The same, with the charts of the object first.
+    package func with(_ own: [TimeChart]) -> Self { Self(lists: lists, charts: own + charts) }
+
+    /// Fewer spare rows stay with the detail.
+    private static let minRows = 6
+
+    /// Draws into the rows of an area that a box does not need, and returns the area of that box. `make` runs only if
+    /// there is room.
+    package static func fill(
+        _ area: Rect, under needed: Int, _ state: any PanelContext, _ canvas: inout Canvas, _ make: () -> RelatedObjects
+    ) -> Rect {
+        guard state.isTall, area.rows - needed >= minRows else { return area }
+        let relatedObjects = make()
+        let filled = relatedObjects.charts.filter(\.hasValues)
+        // Charts without figures say so in few rows, as on a small screen.
+        let own = filled.isEmpty ? relatedObjects.charts : filled
+        let wanted = filled.isEmpty && !own.isEmpty ? TimeChart.minRows : TimeChart.maxRows(of: own)
+        var ownRows = min(area.rows - needed, wanted)
+        var (lists, spare): ([(list: List, rows: Int)], Int) = ([], area.rows - needed - ownRows)
+        for (place, list) in relatedObjects.lists.enumerated() {
+            // A long list leaves the later ones their share.
+            let later = relatedObjects.lists.dropFirst(place + 1)
+            let kept = later.reduce(0) { $0 + min($1.wantedRows, spare / (later.count + 1)) }
+            let rows = min(list.wantedRows, max(spare - kept, min(spare, minRows)))
+            guard rows >= min(list.wantedRows, minRows) else { break }
+            lists.append((list, rows))
+            spare -= rows
+        }
+        let totals = spare >= minRows ? TimeChart.totals(state.monitor).filter(\.hasValues) : []
+        if totals.isEmpty, !filled.isEmpty { (ownRows, spare) = (ownRows + spare, 0) }
+        let box = area.top(needed + (totals.isEmpty ? spare : 0))
+        var rest = area.below(box.rows)
+        TimeChart.draw(own, state, in: rest.top(ownRows), &canvas)
+        rest = rest.below(ownRows)
+        for (list, rows) in lists {
+            list.draw(in: rest.top(rows), isOld: state.showsOldFigures, &canvas)
+            rest = rest.below(rows)
+        }
+        TimeChart.draw(totals, state, in: rest, &canvas)
+        return box
+    }
+}
+
+extension TimeChart {
+    fileprivate static func totals(_ monitor: MonitorState) -> [TimeChart] {
+        let points = monitor.history.overview
+        return [
+            TimeChart([
+                Series("All messages in", .publish, points, at: \.time, \.publish),
+                Series("All messages out", .deliver, points, at: \.time, \.deliver),
+            ]),
+            TimeChart([Series("All ready", .depth, points, at: \.time, \.ready, .count)]),
+            TimeChart([Series("All unacked", .unacked, points, at: \.time, \.unacknowledged, .count)]),
+        ]
+    }
+}
+
+extension PanelContext {
+    /// Whether the screen has rows for more than a list and the sentence about its selected row. A snapshot prints
+    /// only its panel.
+    package var isTall: Bool { !isSnapshot && panelSize.rows >= ListLayout.previewHeight }
+}

@@ -1,0 +1,42 @@
+/// One row of a list: an item, from which the columns make the cells, and its explanation.
+package struct Row<Item: Sendable>: Sendable {
+    package let ref: ObjectRef
+    package var item: Item
+    /// Whether the vhost stands before the name.
+    package var showsVhost: Bool
+    /// An explanation for the user; `role` tells how serious it is.
+    package var words: String
+    package var role: ThemeRole
+    /// Whether the row comes first among the problems.
+    package var isUrgent: Bool
+
+    package var isProblem: Bool { role == .warning || role == .critical }
+
+    package init(
+        _ ref: ObjectRef, _ item: Item, showsVhost: Bool = false, words: String = "", role: ThemeRole = .dim,
+        isUrgent: Bool = false
+    ) {
+        (self.ref, self.item, self.showsVhost) = (ref, item, showsVhost)
+        (self.words, self.role, self.isUrgent) = (words, role, isUrgent)
+    }
+}
+
+/// A row of any list.
+package typealias ObjectRow = Row<any Sendable>
+
+extension Row {
+    var erased: ObjectRow { ObjectRow(ref, item, showsVhost: showsVhost, words: words, role: role, isUrgent: isUrgent) }
+}
+
+extension Column where Item: Sendable {
+    /// The column for the ``Row/erased`` rows of its items. The name of a problem has the colour of that problem.
+    var erased: Column<ObjectRow> {
+        let column = reading { (row: ObjectRow) in
+            guard let item = row.item as? Item else { preconditionFailure("a listing makes both rows and columns") }
+            return item
+        }
+        return isName
+            ? column.prefixed { $0.showsVhost && !$0.ref.id.vhost.isEmpty ? $0.ref.id.vhost + " " : "" }
+                .styled { $0.isProblem ? $0.role : nil } : column
+    }
+}

@@ -1,0 +1,119 @@
+/// A panel: what it polls, which actions it offers and how it draws. Only ``title`` and ``draw(_:_:)`` have no default. Most
+/// panels are a ``ListPanel``.
+///
+/// A value of the type is the panel's own state, and the only thing that the panel can change. The console keeps one for each
+/// broker, as `state[Self.self]`. Everything else the panel reads from a ``PanelContext``, and asks for with a ``PanelEffect``.
+///
+/// ```swift
+/// struct ClockPanel: Panel {
+///     static let title = PanelTitle(tab: "Clock", summary: "how long the broker has been watched")
+///     private var isHidden = false
+///
+///     static func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
+///         if !state[Self.self].isHidden { canvas.put(Figures.age(state.now), .text, column: 1, row: 0) }
+///     }
+/// }
+/// ```
+package protocol Panel: Sendable {
+    init()
+
+    static var title: PanelTitle { get }
+    /// What the endpoint must support to open the panel.
+    static var needs: [Precondition] { get }
+
+    // MARK: Data
+
+    /// What the monitor polls while the panel is open.
+    static var polls: Set<Resource> { get }
+    /// Whether its objects belong to a vhost, so that choosing another vhost closes the open one.
+    static var isPerVhost: Bool { get }
+
+    /// When its data arrived, whether they are old, and the last error.
+    static func freshness(_ state: any PanelContext) -> Freshness
+    /// The error that left the panel without its main data; nil if the data has arrived.
+    static func refusal(_ state: any PanelContext) -> EndpointError?
+    /// Adds its data to a snapshot in JSON.
+    static func write(_ state: any PanelContext, to document: inout SnapshotDocument)
+    /// The clients whose connections an action on the selected row would close.
+    static func clients(_ state: any PanelContext) -> [Client]
+
+    // MARK: Actions
+
+    /// The actions that it adds to the common ones.
+    static var actions: PanelActions { get }
+    /// What an action says that needs a target, if there is none.
+    static var noTarget: String { get }
+
+    /// The object that actions are about.
+    static func target(_ state: any PanelContext) -> ObjectRef?
+    /// Why an action does not fit the selection; nil if it does. By default any target is enough.
+    static func refusal(of action: Action, _ state: any PanelContext) -> String?
+    /// Handles a click at a place of its area. Returns nil to treat the panel as a list.
+    mutating func click(column: Int, row: Int, _ state: any PanelContext) -> [PanelEffect]?
+    /// Overrides a common action, such as moving. Returns nil to run the action as usual.
+    mutating func perform(_ action: Action, _ state: any PanelContext) -> [PanelEffect]?
+
+    // MARK: Drawing
+
+    /// Draws the panel, or the object that is open in it. The whole canvas is the panel's, and may have any size.
+    static func draw(_ state: any PanelContext, _ canvas: inout Canvas)
+}
+
+extension Panel {
+    package static var needs: [Precondition] { [] }
+    package static var polls: Set<Resource> { [] }
+    package static var isPerVhost: Bool { true }
+    package static var actions: PanelActions { PanelActions() }
+    package static var noTarget: String { "nothing is selected" }
+
+    package static func freshness(_ state: any PanelContext) -> Freshness { Freshness(state.monitor.overview) }
+    package static func refusal(_ state: any PanelContext) -> EndpointError? { nil }
+    package static func write(_ state: any PanelContext, to document: inout SnapshotDocument) {}
+    package static func clients(_ state: any PanelContext) -> [Client] { [] }
+    package static func target(_ state: any PanelContext) -> ObjectRef? { state.list.target }
+    package mutating func perform(_ action: Action, _ state: any PanelContext) -> [PanelEffect]? { nil }
+    package static func refusal(of action: Action, _ state: any PanelContext) -> String? {
+        action.needsSelection && target(state) == nil ? noTarget : nil
+    }
+    package mutating func click(column: Int, row: Int, _ state: any PanelContext) -> [PanelEffect]? { nil }
+}
+
+/// A panel that also works while another one is open.
+package protocol BackgroundPanel: Panel {
+    /// Runs for each new state of the monitor. With `hasSameLists`, only totals and nodes have changed.
+    mutating func afterAnswer(_ state: any PanelContext, hasSameLists: Bool)
+    /// Runs after each event.
+    mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect]
+    /// Its work that goes on while other panels are open; nil if there is none.
+    static func activity(_ state: any PanelContext) -> Activity?
+}
+
+extension BackgroundPanel {
+    package mutating func afterAnswer(_ state: any PanelContext, hasSameLists: Bool) {}
+    package mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect] { [] }
+    package static func activity(_ state: any PanelContext) -> Activity? { nil }
+}
+
+/// What a panel is called.
+package struct PanelTitle: Sendable {
+    package let tab: String
+    /// The key that opens it. Without one it has no tab of its own, and is opened from the menu of panels.
+    package var key: Key?
+    /// What it shows, for the help.
+    package let summary: String
+
+    package init(tab: String, key: Key? = nil, summary: String) {
+        (self.tab, self.key, self.summary) = (tab, key, summary)
+    }
+}
+
+/// The actions of a panel: in the list and in an open object, only in the list, and only in an open object.
+package struct PanelActions: Sendable {
+    package var both: [Action]
+    package var list: [Action]
+    package var detail: [Action]
+
+    package init(both: [Action] = [], list: [Action] = [], detail: [Action] = []) {
+        (self.both, self.list, self.detail) = (both, list, detail)
+    }
+}

@@ -1,0 +1,139 @@
+import WarrenChanges
+package import WarrenReports
+
+/// What a panel can read of the console. It cannot change any of it: for that it returns a ``PanelEffect``.
+package protocol PanelContext: Sendable {
+    // MARK: The broker
+
+    /// What the monitor knew at the time on the screen.
+    @_borrowed var monitor: MonitorState { get }
+    /// The newest state of the monitor, also while the screen shows an earlier one.
+    var liveMonitor: MonitorState { get }
+    /// The problems of the state on the screen.
+    @_borrowed var problems: ShownProblems { get }
+    var muting: Muting { get }
+    /// The page of queues to ask for. Its vhost is that of every list.
+    var pageRequest: QueuePageRequest { get }
+    /// Decides whether changes are allowed.
+    var writeGuard: WriteGuard { get }
+    var broker: BrokerSettings { get }
+
+    // MARK: Time
+
+    /// The monitor's time.
+    var now: Duration { get }
+    /// The time on the screen: now, or that of an earlier state.
+    var viewedAt: Duration { get }
+    /// When the user last pressed a key, clicked, or came back from the editor.
+    var inputAt: Duration { get }
+    var showsPast: Bool { get }
+    var isReplay: Bool { get }
+    var clock: LocalClock { get }
+    /// Whether the selected object is worth a request of its own.
+    var isSelectionResting: Bool { get }
+
+    // MARK: The screen
+
+    /// The panel that is open, its type and its size.
+    var panel: PanelID { get }
+    var panelType: any Panel.Type { get }
+    var panelSize: Size { get }
+    /// The panel that was open before this one.
+    var lastPanel: PanelID? { get }
+    /// What the terminal can draw besides letters.
+    var glyphs: GlyphSet { get }
+    /// Whether this is a snapshot to print, without keys and selection.
+    var isSnapshot: Bool { get }
+    var dialog: (any Dialog)? { get }
+    /// The filter that is being typed; nil if none is.
+    var typedFilter: TextField? { get }
+    var status: StatusMessage? { get }
+    /// The problem of the endpoint or of the panel's data, as text; nil if there is none.
+    var problem: String? { get }
+    /// Whether numbers are dimmed, because they are old or no endpoint answers.
+    var showsOldFigures: Bool { get }
+    /// Whether several changes run and some are not sent yet, so that the run can be stopped.
+    var hasWaitingBulk: Bool { get }
+    /// A ticket that no earlier call of a panel has seen.
+    var newTicket: Ticket { get }
+
+    /// The list of a panel; empty for a panel that is no list.
+    subscript(panel: PanelID) -> ObjectList { get }
+    /// The own state of a panel.
+    subscript<Own: Panel>(type: Own.Type) -> Own { get }
+    /// The same console with another state of one panel, such as the one that a panel is about to return.
+    func with(_ panel: some Panel) -> any PanelContext
+
+    /// The table that draws the rows of a list.
+    func table(of list: ObjectList) -> Table<ObjectRow>
+    /// The shortest name of an action's first key, or else its command.
+    func keyName(of action: Action) -> String
+    func keyName(opening panel: PanelID) -> String
+    /// Why an action cannot be done now on the selected object; nil if it can.
+    func refusal(of action: Action) -> String?
+}
+
+extension PanelContext {
+    /// The list of the open panel.
+    package var list: ObjectList { self[panel] }
+
+    /// The list of queues, which other panels use too.
+    package var queues: ObjectList { self[.queues] }
+
+    /// The object that actions of the open panel are about.
+    package var targetObject: ObjectRef? { panelType.target(self) }
+
+    /// The selected or open row of a list or of the overview's box that has the focus, or the subject of a problem.
+    var targetInRows: ObjectRef? { panel == .overview || panel == .diagnosis ? targetObject : list.target }
+
+    /// Whether the broker runs in this process, so that quitting ends it.
+    package var isEmbedded: Bool { broker.isEmbedded || monitor.capabilities?.isEmbedded == true }
+
+    /// The selected or open object if it is of a kind, such as `ObjectRef.exchange`.
+    package func target(as kind: (ObjectID) -> ObjectRef) -> ObjectID? {
+        targetInRows.flatMap { $0 == kind($0.id) ? $0.id : nil }
+    }
+
+    /// The vhosts that are known.
+    package var vhosts: [String] {
+        let listed = monitor.queues.value?.items.map(\.vhost) ?? []
+        let all = monitor.vhosts.value?.map(\.name) ?? listed
+        return (all + [pageRequest.vhost].compactMap { $0 }).distinctNames
+    }
+
+    /// Whether actions apply to the marked rows instead of the selected one.
+    package var actsOnMarks: Bool { list.opened == nil && !list.marks.isEmpty }
+
+    /// The rows of the open list that are marked.
+    package var markedRows: [ObjectRow] { list.rows.filter { list.marks.contains($0.ref) } }
+
+    /// The places of the open list's parts. While a filter is typed, the list keeps the height of all loaded rows.
+    package var listLayout: ListLayout {
+        let loaded = typedFilter == nil || list.rows.isEmpty ? nil : list.listing?.scope(self)?.loaded
+        return ListLayout(panelSize, count: loaded ?? list.rows.count)
+    }
+
+    /// Now, in seconds since 1970.
+    package var wallTime: Double { liveMonitor.wallClock + now / .seconds(1) }
+
+    /// The address at which clients reach the broker in this process; nil for a remote broker.
+    package var ownAMQPAddress: String? {
+        guard isEmbedded, let address = broker.amqpAddress(monitor.endpoint, monitor.overview.value) else {
+            return nil
+        }
+        return address.contains("://") ? address : "amqp://" + address
+    }
+
+    /// The name of this state's broker.
+    package var contextName: String { broker.context?.name ?? monitor.endpoint }
+
+    /// What the broker's events, mutes and recordings are filed under: its context, or its first address.
+    package var brokerName: String {
+        broker.context.flatMap { $0.isConfigured ? $0.name : nil } ?? liveMonitor.endpoints.min() ?? ""
+    }
+
+    /// The effects of an action on an object. Without an object, the status message says so.
+    package func act<Object>(on object: Object?, _ effects: (Object) -> [PanelEffect]) -> [PanelEffect] {
+        object.map(effects) ?? [.refuse("This action does not work on the selected row.")]
+    }
+}

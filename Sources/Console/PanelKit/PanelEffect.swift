@@ -1,0 +1,92 @@
+package import WarrenConfig
+
+/// What a panel asks of the console. The console carries out effects in their order.
+package enum PanelEffect: Sendable {
+    /// Replaces the own state of a panel; see ``Panel/update(_:)``.
+    case update(@Sendable (any PanelContext) -> (any Panel, [PanelEffect]))
+
+    // MARK: Messages and dialogs
+
+    /// Shows a status message, or removes it.
+    case status(StatusMessage?)
+    case appendToStatus(String)
+    /// Opens a dialog or replaces it; nil closes it.
+    case dialog((any PanelDialog)?)
+    case form(Form)
+
+    // MARK: Changes of the broker
+
+    /// Asks before a change, and sends it after a yes.
+    case confirm(Mutation)
+    case confirmAll(BulkDialog)
+    /// Sends a change without a question.
+    case send(Mutation)
+    /// Ends a long change cleanly.
+    case stop(Mutation.Job)
+
+    // MARK: Going elsewhere
+
+    case show(PanelID)
+    /// Opens the detail of an object in its own panel; going back leads here again.
+    case open(ObjectRef)
+    /// Opens a list, at the row of an object or else at its detail; going back leads here again.
+    case enter(PanelID, at: ObjectRef?)
+    /// Opens the list of an object without its filter, and selects the object.
+    case reveal(ObjectRef)
+    /// Shows a panel as it was at a time, in seconds since 1970, or shortly after.
+    case travel(to: Double, in: PanelID)
+    case perform(Action)
+    case pickVhost(String?)
+    case sort(byKey: Int)
+    case switchContext(String, Login? = nil)
+
+    // MARK: Lists
+
+    /// Makes the rows again, of one panel or of all, because the panel's own data has changed.
+    case reload(PanelID?)
+    /// Starts a list afresh, with its rows in the order of their source.
+    case reset(PanelID)
+    /// Selects an object once it is listed; nil stops waiting for one.
+    case await(ObjectRef?, in: PanelID)
+    /// The panel has moved a selection of its own. Details are requested once it rests.
+    case selectionMoved
+
+    // MARK: Other work
+
+    case monitor(MonitorCommand)
+    case request(any Request)
+    /// Copies a text to the terminal's clipboard.
+    case copy(String)
+    /// Lets the user edit a body. The Messages panel gets the result.
+    case edit([UInt8], isJSON: Bool)
+    /// Changes the muted problems of this broker.
+    case mute(@Sendable (inout Mutes) -> Void)
+    /// A context was added to the configuration.
+    case addContext(ContextLabel)
+
+    package static func note(_ text: String) -> Self { .status(.note(text)) }
+
+    /// Says why something was not done.
+    package static func refuse(_ text: String) -> Self { .status(StatusMessage(outcome: .failed, text: text)) }
+}
+
+extension Panel {
+    /// The effect that changes the panel's own state, and then has the effects that the change returns.
+    package static func update(_ change: @escaping @Sendable (inout Self, any PanelContext) -> [PanelEffect])
+        -> PanelEffect
+    {
+        .update { state in
+            var own = state[Self.self]
+            let effects = change(&own, state)
+            return (own, effects)
+        }
+    }
+
+    /// The effect that only changes the panel's own state.
+    package static func change(_ change: @escaping @Sendable (inout Self) -> Void) -> PanelEffect {
+        update { own, _ in
+            change(&own)
+            return []
+        }
+    }
+}

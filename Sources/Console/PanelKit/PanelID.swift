@@ -1,0 +1,52 @@
+/// Names a panel. The raw value is the word for it in commands, key files and snapshots. The cases are in the order of the tabs.
+package enum PanelID: String, CaseIterable, Sendable {
+    case overview, queues, exchanges, connections, channels, nodes, failover, policies, consumers
+    case users, permissions, vhosts, parameters, definitions, contexts, streams, messages, shovels
+    case federationLinks = "federation-links"
+    case featureFlags = "feature-flags"
+    case deprecatedFeatures = "deprecated-features"
+    case diagnosis, audit, drills, events
+
+    package var name: String { rawValue }
+
+    /// What its rows are, in a sentence.
+    package var plural: String {
+        switch self {
+        case .permissions: "users"
+        case .definitions: "differences"
+        case .diagnosis: "problems"
+        case .audit: "results"
+        default: name.replacing("-", with: " ")
+        }
+    }
+
+    /// What one of its rows is; nil if it is no list.
+    package var noun: String? {
+        switch self {
+        case .overview, .failover, .messages: nil
+        case .queues: "queue"
+        case .policies: "policy"
+        default: String(plural.dropLast())
+        }
+    }
+
+    /// What the broker leaves out of it for a user with few permissions.
+    var hides: HiddenObjects {
+        switch self {
+        case .overview, .connections, .channels, .consumers: .otherUsers
+        case .queues, .exchanges, .policies, .streams, .shovels, .federationLinks, .deprecatedFeatures, .audit:
+            .otherVhosts
+        default: .nothing
+        }
+    }
+
+    /// A number of its objects: "1 queue", "3 of 9 queues".
+    package func count(_ count: Int, of total: Int) -> String {
+        let things = (total == 1 ? noun : nil) ?? plural
+        return count == total
+            ? "\(count.grouped) \(things)" : "\(count.grouped) of \(total.grouped) \(things)"
+    }
+}
+
+/// The objects that a user with few permissions does not see.
+enum HiddenObjects { case nothing, otherUsers, otherVhosts }

@@ -1,0 +1,80 @@
+import WarrenReports
+
+/// The verdict that the screen shows, with the problems of each row.
+package struct ShownProblems: Sendable {
+    package let verdict: Verdict
+    private var byRow: [ObjectRef: [Problem]] = [:]
+
+    package init(_ verdict: Verdict = Verdict()) {
+        self.verdict = verdict
+        for problem in (verdict.alarms + verdict.notes).flatMap(\.problems) {
+            // A stream is in two lists, and all queues of a leak have it.
+            let subjects = problem.kind == .queueLeak ? problem.objects.filter { $0.type == .queue } : [problem.subject]
+            let streams =
+                [.streamLag, .streamDuplicates].contains(problem.kind) ? [ObjectRef.stream(problem.subject.id)] : []
+            let clients = problem.cause.clients.flatMap {
+                [ObjectRef.connection($0.connection), $0.channel.map(ObjectRef.channel)]
+            }
+            for ref in subjects.compactMap(\.ref) + streams + Set(clients.compactMap { $0 }) {
+                byRow[ref, default: []].append(problem)
+            }
+        }
+    }
+
+    /// The problems of an object that are not muted, with causes before their effects.
+    package subscript(ref: ObjectRef) -> [Problem] { byRow.isEmpty ? [] : byRow[ref] ?? [] }
+}
+
+extension PanelContext {
+    package var verdict: Verdict { problems.verdict }
+
+}
+
+extension Row {
+    /// The row with the words and the colour of its problems, if it has any.
+    package func explained(by problems: [Problem]) -> Row {
+        // The row of a node says more than its problem.
+        guard let severity = problems.map(\.severity).max(), severity > .info, ref.panel != .nodes else { return self }
+        var row = self
+        (row.words, row.role, row.isUrgent) = (
+            problems.prefix(2).map(\.sentence).joined(separator: " "), severity.role, true
+        )
+        return row
+    }
+}
+
+extension Problem.Severity {
+    package var role: ThemeRole { self == .critical ? .critical : self == .warning ? .warning : .text }
+    package var sign: String { self == .critical ? "✖" : self == .warning ? "▲" : "·" }
+}
+
+extension BrokerObject {
+    /// Nil for an object that no panel lists by this name.
+    package var ref: ObjectRef? {
+        switch type {
+        case .queue: .queue(id)
+        case .exchange: .exchange(id)
+        case .node: .node(name)
+        case .vhost: .vhost(name)
+        case .user: .user(name)
+        case .shovel: ObjectRef(.shovels, id)
+        case .broker, .connection, .upstream: nil
+        }
+    }
+}
+
+extension Problem {
+
+    /// The row of the panel that lists all problems.
+    package var ref: ObjectRef {
+        ObjectRef(
+            .diagnosis,
+            ObjectID(vhost: subject.vhost, name: "\(kind.rawValue) of \(subject.type.rawValue) \(subject.name)"))
+    }
+
+    /// The object on which keys work while the problem is selected. A leak of queues has only a pattern as its subject.
+    package var target: ObjectRef? {
+        kind == .queueLeak ? nil : subject.ref ?? cause.clients.first.map { .connection($0.connection) }
+    }
+
+}

@@ -1,0 +1,48 @@
+/// What `warren snapshot --format json` prints: what the panel shows, in the field names of RabbitMQ's HTTP API.
+package struct SnapshotDocument: Encodable {
+    /// A part of any type.
+    private struct Part: Encodable {
+        let value: any Encodable
+
+        func encode(to encoder: any Encoder) throws { try value.encode(to: encoder) }
+    }
+
+    private var parts: [String: Part] = [:]
+    /// For each missing or incomplete part the reason.
+    private(set) var missing: [String: String]?
+
+    /// Creates a document with the data that a panel shows.
+    package init(_ state: any PanelContext) {
+        let (panel, monitor) = (state.panel, state.monitor)
+        state.panelType.write(state, to: &self)
+        miss(panel.name, monitor.hidden(from: panel))
+        if panel != .contexts { add("endpoint", monitor.endpoint) }
+        add("missing", missing)
+    }
+
+    /// Writes the parts by their names.
+    package func encode(to encoder: any Encoder) throws { try parts.encode(to: encoder) }
+
+    /// Adds a part; nil adds nothing.
+    package mutating func add<Value: Encodable>(_ name: String, _ value: Value?) {
+        if let value { parts[name] = Part(value: value) }
+    }
+
+    /// Adds a page of a list, and how many objects the broker has.
+    package mutating func add<Item: Encodable>(_ name: String, page: Page<Item>?) {
+        add(name, page?.items)
+        add("total_count", page?.totalCount)
+    }
+
+    /// Adds an answer, or why it is missing.
+    package mutating func add<Value: Encodable>(_ name: String, answer sample: Sample<Value>) {
+        add(name, sample.value)
+        miss(name, sample.refusal?.message)
+    }
+
+    /// Says why a part is missing or incomplete, unless that is said already; nil says nothing.
+    package mutating func miss(_ name: String, _ reason: String?) {
+        guard let reason else { return }
+        missing = [name: reason].merging(missing ?? [:]) { $1 }
+    }
+}

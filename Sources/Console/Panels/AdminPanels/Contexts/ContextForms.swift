@@ -1,0 +1,108 @@
+import Foundation
+import WarrenConfig
+
+extension Action {
+    package static let addContext = Action(
+        name: "add-context", defaultKeys: ["c"], label: "add",
+        description: "add a broker to config.yaml, without its password",
+        group: .console, footerRank: 2,
+        run: { [.form(.context(beside: $0.broker.contexts, at: $0.now))] })
+}
+
+extension Form {
+
+    /// Asks for a new context, and saves it.
+    package static func context(beside known: [ContextLabel], filled: [Field]? = nil, at now: Duration) -> Form {
+        let fields: [Field] = [
+            .text(.name).hint("for :context and --context, such as production"),
+            .text(.address).hint("such as mq.example:15671 or https://mq.example; one for each node"),
+            .text(.user).hint("the password is asked for, and never saved"),
+            .text(.authorityFile).hint("only for a private certificate authority: its PEM file"),
+            .text(.tunnel).hint("only if the address needs one: ssh -N -L 15673:localhost:15672 mq.example"),
+            .flag(.readOnly, false).hint("refuses every change of this broker"),
+            .flag(.plainHTTP, false).hint("to another machine: the network can read the password"),
+        ]
+        var form = leading("Add a context", verb: "Save", fields: filled ?? fields, at: now) { fields throws(Problem) in
+            let request = try saving(fields, beside: known)
+            return { _ in [.request(request)] }
+        }
+        form.changesBroker = false
+        return form
+    }
+
+    private static func saving(_ fields: [Field], beside known: [ContextLabel]) throws(Problem) -> SaveContext {
+        func text(_ key: FieldKey) -> String { fields[key].text.trimmingCharacters(in: .whitespaces) }
+        if text(.name).isEmpty || text(.name).contains(where: \.isWhitespace) {
+            throw Problem(.name, "type a name without spaces")
+        }
+        if known.contains(where: { $0.name == text(.name) }) {
+            throw Problem(.name, "there is a context \(text(.name)) already")
+        }
+        var new = NewContext(name: text(.name), urls: try urls(in: text(.address), isPlain: fields[.plainHTTP].isOn))
+        (new.user, new.tunnelCommand) = (text(.user), text(.tunnel))
+        // In the file a relative path would begin at the file's folder.
+        let isKept = text(.authorityFile).isEmpty || text(.authorityFile).hasPrefix("~/")
+        new.authorities =
+            isKept ? text(.authorityFile) : URL(filePath: text(.authorityFile)).path(percentEncoded: false)
+        (new.isReadOnly, new.isInsecure) = (fields[.readOnly].isOn, fields[.plainHTTP].isOn)
+        do throws(FileError) {
+            return SaveContext(context: new, label: ContextLabel(try new.checked()), fields: fields)
+        } catch {
+            throw Problem(error.field == "contexts" ? .name : .address, error.reason)
+        }
+    }
+
+    private static func urls(in text: String, isPlain: Bool) throws(Problem) -> [String] {
+        if text.contains("@") { throw Problem(.address, "an address has no login; type the user in the next field") }
+        var urls: [String] = []
+        for word in text.split(whereSeparator: { $0 == " " || $0 == "," }) {
+            let address: BrokerAddress
+            do { address = try BrokerAddress(String(word), allowsInsecure: isPlain) } catch {
+                throw Problem(.address, error.description)
+            }
+            if address.showsPassword, !isPlain {
+                throw Problem(.plainHTTP, "\(address.name) is another machine: use https, or allow plain HTTP")
+            }
+            urls.append(isPlain ? address.url(like: "http://") : address.urls[0])
+        }
+        if urls.isEmpty { throw Problem(.address, "type the address of the management API, such as mq.example:15671") }
+        return urls
+    }
+}
+
+private struct SaveContext: Request {
+    let context: NewContext
+    let label: ContextLabel
+    /// For the form, which comes back if the file cannot be written.
+    let fields: [Form.Field]
+
+    static func == (left: Self, right: Self) -> Bool { left.context == right.context }
+    func hash(into hasher: inout Hasher) { hasher.combine(context) }
+
+    func send(_ services: BrokerServices) {
+        Task {
+            do throws(FileError) {
+                let path = try context.save(environment: ProcessInfo.processInfo.environment)
+                services.post([ContextsPanel.update { _, state in saved(in: path, state) }])
+            } catch {
+                services.post([ContextsPanel.update { _, state in failed(error, state) }])
+            }
+        }
+    }
+
+    private func saved(in path: String, _ state: any PanelContext) -> [PanelEffect] {
+        let text = "Saved \(label.name) as \(label.address) in \(path); \(state.keyName(of: .open)) opens it"
+        return [
+            .await(.context(label.name), in: .contexts), .addContext(label),
+            .status(StatusMessage(outcome: .accepted, text: text)),
+        ]
+    }
+
+    private func failed(_ error: FileError, _ state: any PanelContext) -> [PanelEffect] {
+        let form = Form.context(beside: state.broker.contexts, filled: fields, at: state.now).refused(
+            "\(error)", at: state.now)
+        return [.refuse("\(context.name) was not saved: \(error)")]
+            + (state.dialog == nil && state.panel == .contexts ? [.form(form)] : [])
+    }
+
+}

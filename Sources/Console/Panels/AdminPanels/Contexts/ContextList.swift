@@ -1,0 +1,144 @@
+/// What the console knows of each context.
+package struct ContextList: Sendable {
+    package private(set) var lines: [ContextLine]
+    /// Since when the contexts are polled; nil while they are not.
+    package var polledSince: Duration?
+
+    init(_ broker: BrokerSettings) {
+        lines = broker.contexts.map { ContextLine(label: $0, isShown: $0.name == broker.context?.name) }
+    }
+
+    /// Adds lines for the contexts that have none. All are polled anew.
+    package mutating func extend(to broker: BrokerSettings) {
+        lines = ContextList(broker).lines.map { line in lines.first { $0.label == line.label } ?? line }
+        polledSince = nil
+    }
+
+    subscript(ref: ObjectRef) -> ContextLine? { lines.first { $0.label.name == ref.id.name } }
+
+    /// Stores an answer. After a failure the line keeps its last figures.
+    package mutating func receive(_ result: Result<BrokerSummary, EndpointError>, of context: String, at now: Duration)
+    {
+        guard let place = lines.firstIndex(where: { $0.label.name == context }) else { return }
+        lines[place].answeredAt = now
+        switch result {
+        case .success(let glance):
+            (lines[place].glance, lines[place].sampledAt, lines[place].error) = (glance, now, nil)
+            lines[place].points.removeAll { now - $0.time > TimeSeries.span * 2 }
+            lines[place].points.append(ContextLine.Point(time: now, overview: glance.overview))
+        case .failure(let error):
+            lines[place].error = error
+            // A chart would repeat the last figures.
+            if lines[place].points.last?.ready != nil { lines[place].points.append(ContextLine.Point(time: now)) }
+        }
+    }
+}
+
+package struct ContextLine: Sendable {
+    /// The state of a broker in a word or two.
+    enum Health: String, CaseIterable, Sendable {
+        case ok, alarm, slow, unreachable, refused
+        case nodeDown = "node down"
+        case noLogin = "no login"
+        case noTunnel = "no tunnel"
+        /// It answers, but does not show this user the state of its nodes.
+        case answers
+        /// No answer or failure has arrived yet.
+        case waiting
+
+        package var role: ThemeRole {
+            switch self {
+            case .ok: .good
+            case .answers, .waiting: .dim
+            case .slow: .warning
+            case .alarm, .nodeDown, .unreachable, .refused, .noLogin, .noTunnel: .critical
+            }
+        }
+    }
+
+    /// The totals of one answer, for the charts; without figures after a failure.
+    package struct Point: Sendable {
+        package let time: Duration
+        package let publish: Double?
+        package let ready: Double?
+
+        init(time: Duration, overview: Overview? = nil) {
+            self.time = time
+            publish = overview?.messageStats.publish?.rate
+            ready = overview?.queueTotals.messagesReady.map { Double($0.value) }
+        }
+    }
+
+    package let label: ContextLabel
+    /// Whether it is the context that the console is on.
+    package let isShown: Bool
+    /// The last figures, and when they arrived.
+    package var glance: BrokerSummary?
+    package var sampledAt: Duration?
+    /// Why the last attempt failed; nil if it succeeded.
+    package var error: EndpointError?
+    /// When the last attempt ended.
+    package var answeredAt: Duration?
+    /// The last answers, the oldest first.
+    package var points: [Point] = []
+
+    /// The endpoint that answered, or else the first one.
+    package var address: String { glance?.endpoint ?? label.address }
+
+    /// The alarms of its nodes, each kind once; nil if they are unknown.
+    package var alarms: [String]? {
+        guard let nodes = glance?.nodes else { return nil }
+        let alarms = Set(nodes.flatMap(NodeRows.alarms)).sorted()
+        return alarms.isEmpty && !nodes.contains(where: \.hasFigures) ? nil : alarms
+    }
+
+    /// Its health by the last attempt.
+    var health: Health {
+        switch error {
+        case .notBegun(let what, _)?: return what == EndpointError.tunnel ? .noTunnel : .noLogin
+        case .unauthorized?, .forbidden?: return .refused
+        case _?: return .unreachable
+        case nil: break
+        }
+        guard let glance else { return .waiting }
+        if glance.nodes?.contains(where: { $0.running == false }) == true { return .nodeDown }
+        return alarms.map { $0.isEmpty ? .ok : .alarm } ?? .answers
+    }
+
+    /// Its problems by the last attempt, and those of its nodes by the last figures.
+    package var problems: [Verdict.Line] {
+        Verdict(
+            ProblemLog(
+                nodes: glance?.nodes ?? [], contactFailure: error?.contextWords, at: (answeredAt ?? .zero) / .seconds(1)
+            )
+        ).alarms
+    }
+}
+
+extension PanelContext {
+    /// Whether a line has missed two refreshes.
+    package func isOld(_ line: ContextLine) -> Bool {
+        line.error != nil || now - (line.sampledAt ?? now) > BrokerSummaryReader.interval * 2 + .seconds(1)
+    }
+
+    /// The health of a line now: a broker that was well is slow once its figures have been due for long.
+    func health(of line: ContextLine) -> ContextLine.Health {
+        guard line.health.role != .critical, let since = contextList.polledSince else { return line.health }
+        return now - max(since, line.sampledAt ?? since) > BrokerSummaryReader.interval * 2 + .seconds(1)
+            ? .slow : line.health
+    }
+}
+
+extension ContextLine: Encodable {
+    private enum CodingKeys: String, CodingKey { case name, endpoint, health, error, overview, nodes }
+
+    package func encode(to encoder: any Encoder) throws {
+        var container = encoder.container(keyedBy: CodingKeys.self)
+        try container.encode(label.name, forKey: .name)
+        try container.encode(address, forKey: .endpoint)
+        try container.encode(health.rawValue, forKey: .health)
+        try container.encodeIfPresent(error?.contextWords, forKey: .error)
+        try container.encodeIfPresent(glance?.overview, forKey: .overview)
+        try container.encodeIfPresent(glance?.nodes, forKey: .nodes)
+    }
+}

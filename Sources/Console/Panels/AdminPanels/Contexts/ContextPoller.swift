@@ -1,0 +1,42 @@
+import Synchronization
+
+extension PanelEffect {
+    /// The figures of a context, or why there are none.
+    package static func glance(of context: String, _ result: Result<BrokerSummary, EndpointError>) -> PanelEffect {
+        ContextsPanel.update { own, state in
+            own.contextList = state.contextList
+            own.contextList?.receive(result, of: context, at: state.now)
+            return [.reload(.contexts)]
+        }
+    }
+}
+
+/// Polls these contexts, and no others.
+struct PollContexts: Request {
+    let names: [String]
+
+    func send(_ context: BrokerServices) { context.worker(ContextPoller.self).poll(names) }
+}
+
+/// Each context has a task of its own, so a slow one delays no other.
+private final class ContextPoller: Worker {
+    private let services: BrokerServices
+    private let tasks = Mutex<[String: Task<Void, Never>]>([:])
+
+    init(_ context: BrokerServices) { services = context }
+
+    func poll(_ names: [String]) {
+        tasks.withLock { tasks in
+            for task in tasks.values { task.cancel() }
+            tasks = [:]
+            for name in names {
+                tasks[name] = Task { [services] in
+                    await services.watchContext(name) { services.post([.glance(of: name, $0)]) }
+                }
+            }
+        }
+    }
+
+    func refresh() { poll(tasks.withLock { Array($0.keys) }) }
+    func close() { poll([]) }
+}

@@ -1,0 +1,104 @@
+import WarrenReports
+
+/// A context at one moment: its health and its age change also while no answer arrives.
+struct ContextRow: Sendable {
+    let line: ContextLine
+    fileprivate var health: ContextLine.Health
+    fileprivate var age: Duration?
+    fileprivate var isOld = false
+
+    fileprivate var overview: Overview? { line.glance?.overview }
+    fileprivate var nodesUp: Int? { line.glance?.nodes?.count { $0.running != false } }
+}
+
+/// Contexts as rows of the list of contexts.
+enum ContextRows {
+    static let columns: [Column<ContextRow>] =
+        [
+            .name(
+                "CONTEXT", 10, "its name in the configuration; * marks the one that the console is on",
+                \.line.label.name
+            )
+            .field("name", "the context's name").styled { $0.line.label.color?.role }
+            .written { $0.line.label.name + ($0.line.isShown ? " *" : "") },
+            .text("HEALTH", 11, 0, healthMeaning, \.line.health.rawValue).field("health", "ok, alarm, unreachable …")
+                .written(\.health.rawValue).styled(\.health.role),
+        ] + figures.map { $0.styled(.stale, if: \.isOld) } + trailing
+
+    private static let healthMeaning =
+        ContextLine.Health.allCases.filter { $0 != .answers }.map(\.rawValue).joined(separator: ", ")
+        + "; answers if this user may not see the nodes"
+
+    private static let figures: [Column<ContextRow>] = [
+        .text("PRODUCT", 8, 7, "RabbitMQ, LavinMQ or Warren", \.line.glance?.capabilities.product.name)
+            .field("product"),
+        .text("VERSION", 7, 6, "the product's version", \.line.glance?.capabilities.version).field("version"),
+        .count("NODES", 5, 1, "nodes that are up, of all", \.nodesUp)
+            .written { both($0.nodesUp, $0.line.glance?.nodes).map { "\($0)/\($1.count)" } }
+            .styled(.critical) { $0.nodesUp != $0.line.glance?.nodes?.count },
+        .count("QUEUES", 6, 8, "queues of all vhosts", \.overview?.objectTotals.queues).field("queues", "queues"),
+        .count("CONN", 5, 9, "connections", \.overview?.objectTotals.connections),
+        .count("CONS", 5, 10, "consumers", \.overview?.objectTotals.consumers),
+        .count("READY", 5, 2, "messages that wait for a consumer", \.overview?.queueTotals.messagesReady?.value)
+            .field("ready", "messages ready"),
+        .count(
+            "UNACK", 5, 5, "messages that consumers have not acknowledged yet",
+            \.overview?.queueTotals.messagesUnacknowledged?.value
+        ).field("unacked", "messages unacknowledged"),
+        .number("IN/s", 5, 3, "messages published each second", \.overview?.messageStats.publish?.rate),
+        .number("OUT/s", 5, 4, "messages delivered each second", \.overview?.messageStats.deliverGet?.rate),
+        .text("ALARM", 8, 1, "memory, disk, partition; - for none") { $0.line.alarms.map(alarmText) }
+            .styled(.critical) { $0.line.alarms?.isEmpty == false },
+    ]
+
+    private static let trailing: [Column<ContextRow>] = [
+        .picture("AGE", 4, 0, "time since its figures arrived").aligned(right: true).written { Figures.age($0.age) }
+            .styled(.warning) { $0.age != nil && $0.isOld },
+        .text("ADDRESS", 30, 11, "the endpoint that answered, or else the first one", \.line.address)
+            .field("address", "the endpoint that answered").styled(.dim),
+    ]
+
+    static func row(_ line: ContextLine) -> Row<ContextRow> {
+        Row(
+            .context(line.label.name), ContextRow(line: line, health: line.health),
+            role: line.health.role == .critical ? .critical : .dim)
+    }
+
+    static func refresh(_ row: inout ObjectRow, _ state: any PanelContext) {
+        guard let line = (row.item as? ContextRow)?.line else { return }
+        row.item = ContextRow(
+            line: line, health: state.health(of: line), age: line.sampledAt.map { state.now - $0 },
+            isOld: state.isOld(line))
+    }
+
+    private static func alarmText(_ alarms: [String]) -> String {
+        guard let first = alarms.first else { return "-" }
+        return alarms.count == 1 ? first : "\(alarms.count) kinds"
+    }
+
+    /// What the selected row means.
+    static func words(_ state: any PanelContext) -> RowDescription? {
+        guard state.broker.contexts.contains(where: \.isConfigured) else {
+            return RowDescription(
+                text: "There are no contexts yet. \(state.keyName(of: .addContext)) adds one of your brokers.",
+                role: .dim)
+        }
+        guard let line = state.list.selection.flatMap({ state.contextList[$0] }) else { return nil }
+        let health = state.health(of: line)
+        let enter = line.isShown ? "The console is on it." : "\(state.keyName(of: .open)) switches to it."
+        let text =
+            switch health {
+            case .ok: "no node is down, no alarm; its queues are not checked here. \(enter)"
+            case .answers: "the state of its nodes is unknown; this user may lack the tag 'monitoring'. \(enter)"
+            case .waiting: "waiting for its login and its first answer."
+            case .slow: "its figures are overdue. A broker that answers slowly is asked less often."
+            case .alarm, .nodeDown: line.problems.prefix(3).map(\.problem.sentence).joined(separator: " ")
+            case .unreachable: line.error?.contextWords ?? ""
+            case _ where line.error.map(line.label.asksForLogin) == true && !line.isShown:
+                "it needs a login. \(state.keyName(of: .open)) asks for the password."
+            case .noLogin, .noTunnel, .refused:
+                "\(line.error?.contextWords ?? ""). \(state.keyName(of: .refresh)) tries again."
+            }
+        return RowDescription(text: "\(line.label.name): \(text)", role: health == .ok ? .dim : health.role)
+    }
+}

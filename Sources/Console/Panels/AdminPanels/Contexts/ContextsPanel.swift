@@ -1,0 +1,80 @@
+/// The list of contexts: one line for each context.
+package struct ContextsPanel: ListPanel, BackgroundPanel {
+    package static let title = PanelTitle(tab: "Contexts", summary: "all brokers of the configuration; enter switches")
+    package static let isPerVhost = false
+    package static let actions = PanelActions(list: [.addContext])
+
+    package static let listing = Listing(
+        ContextRows.columns, items: { Sample(value: $0.contextList.lines).page() },
+        ref: { .context($0.label.name) },
+        unlisted: { _ in nil }, words: ContextRows.words, refresh: ContextRows.refresh,
+        rows: { lines, _ in lines.map(ContextRows.row) })
+
+    /// The last answers; nil until the contexts are polled.
+    package var contextList: ContextList?
+
+    package init() {}
+
+    package static func freshness(_ state: any PanelContext) -> Freshness { Freshness(state.monitor.overview) }
+
+    package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
+        guard let line = state.contextList[ref] else { return nil }
+        var detail = ObjectDetail()
+        detail.head("BROKER")
+        detail.add("address", line.address)
+        detail.add("cluster", line.glance?.overview.clusterName)
+        detail.add("product", line.glance.map { "\($0.capabilities.product.name) \($0.capabilities.version)" })
+        detail.add("user", line.glance?.capabilities.user?.name)
+        detail.add("read-only context", flag: line.label.isReadOnly)
+        guard let nodes = line.glance?.nodes else { return detail }
+        detail.head("NODES \(nodes.count)")
+        for node in nodes {
+            let isWell = !line.problems.contains { $0.problem.subject.name == node.name }
+            let load = "memory \(Figures.bytes(node.memUsed))/\(Figures.bytes(node.memLimit))"
+            let state = node.running == false ? "down" : "\(load)  disk \(Figures.bytes(node.diskFree))"
+            let alarms = NodeRows.alarms(node).isEmpty ? "" : "  " + NodeRows.alarmText(node)
+            detail.lines.append(.row("\(node.name)  \(state)\(alarms)", isWell ? .text : .critical, nil))
+        }
+        return detail
+    }
+
+    /// The brokers side by side on one scale, the selected one first.
+    package static func relatedObjects(_ ref: ObjectRef, _ state: any PanelContext) -> RelatedObjects {
+        let answered = state.contextList.lines.filter { !$0.points.isEmpty }
+        let lines =
+            (answered.filter { $0.label.name == ref.id.name } + answered.filter { $0.label.name != ref.id.name })
+            .prefix(state.panelSize.columns / chartWidth)
+        return RelatedObjects(charts: [
+            TimeChart(lines.map { .init("\($0.label.name) in", .publish, $0.points, at: \.time, \.publish) }),
+            TimeChart(
+                lines.map { .init("\($0.label.name) ready", .depth, $0.points, at: \.time, \.ready, .count) }),
+        ])
+    }
+
+    private static let chartWidth = 32
+
+    package mutating func perform(_ action: Action, _ state: any PanelContext) -> [PanelEffect]? {
+        guard action == .open, let ref = state.list.target else { return nil }
+        return [.switchContext(ref.id.name)]
+    }
+
+    /// Polls the contexts only while the panel is on the screen and refreshing is not paused.
+    package mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect] {
+        let names = state.panel == .contexts && !state.liveMonitor.isPaused ? state.broker.contexts.map(\.name) : []
+        guard names.isEmpty != (contextList?.polledSince == nil) else { return [] }
+        contextList = state.contextList
+        contextList?.polledSince = names.isEmpty ? nil : state.now
+        return [.request(PollContexts(names: names))]
+    }
+
+    /// Adds lines for new contexts.
+    package mutating func extend(to broker: BrokerSettings) { contextList?.extend(to: broker) }
+}
+
+extension ObjectRef {
+    package static func context(_ name: String) -> ObjectRef { ObjectRef(.contexts, ObjectID(vhost: "", name: name)) }
+}
+
+extension PanelContext {
+    package var contextList: ContextList { self[ContextsPanel.self].contextList ?? ContextList(broker) }
+}

@@ -1,0 +1,224 @@
+import WarrenChanges
+
+extension Action {
+    static let exportDefinitions = Action(
+        name: "export-definitions", defaultKeys: ["d"], label: "export",
+        description: "export the definitions to a new file",
+        group: .console, needs: [.tag(.administrator)], footerRank: 4,
+        run: { state in [.form(.exportDefinitions(state))] })
+
+    static let compareWithFile = Action(
+        name: "diff-file", defaultKeys: ["f"], label: "file", description: "compare with a file, to import from it",
+        group: .view, needs: [.tag(.administrator)], footerRank: 3,
+        run: { state in [.form(.compareWithFile(state))] })
+
+    static let compareWithBroker = Action(
+        name: "diff-broker", defaultKeys: ["b"], label: "broker",
+        description: "compare with another broker, to import from it",
+        group: .view, needs: [.tag(.administrator)], footerRank: 3,
+        run: { state in [.form(.compareWithBroker(state))] })
+
+    static let importDefinitions = Action(
+        name: "import-definitions", defaultKeys: ["i"], label: "import",
+        description: "send all differences that are marked add or change",
+        group: .change, isDangerous: true, needs: [.tag(.administrator), .differences], footerRank: 2,
+        run: { state in
+            let isFiltered = !state.list.filter.isEmpty || state.list.problemsOnly
+            return state.act(on: state[DefinitionsPanel.self].comparison.value) {
+                [.confirm(.importDefinitions($0, isFiltered: isFiltered))]
+            }
+        })
+}
+
+extension Precondition {
+    fileprivate static let differences = Precondition { state in
+        guard let comparison = state[DefinitionsPanel.self].comparison.value else {
+            let (file, broker) = (state.keyName(of: .compareWithFile), state.keyName(of: .compareWithBroker))
+            return "compare first: \(file) with a file, \(broker) with another broker"
+        }
+        return comparison.sentCount == 0 ? "there is nothing to add or to change" : nil
+    }
+}
+
+extension DefinitionsPanel {
+    /// Lists the differences that a comparison or an import has ended with.
+    fileprivate static func list(_ found: DefinitionsComparison, at now: Duration) -> [PanelEffect] {
+        [change { $0.comparison = Sample(value: found, sampledAt: now) }, .reset(.definitions)]
+    }
+}
+
+extension Mutation {
+    /// Writes the definitions of the broker, or of one vhost, to a new file. The file holds hashes, so this is logged.
+    static func exportDefinitions(to path: String, vhost: String?) -> Mutation {
+        Mutation(
+            words: Words(verb: "export to", inProgress: "Exporting to", noun: "definitions", title: path),
+            target: ObjectID(vhost: vhost ?? "", name: path),
+            perform: { context throws(EndpointError) in
+                try await DefinitionsSource.read(context.endpoint, vhost: vhost).write(file: path)
+                return .accepted
+            },
+            onlyReads: true,
+            didEnd: { _, result in
+                guard case .success = result else { return [] }
+                return [
+                    .status(
+                        StatusMessage(outcome: .accepted, text: "definitions written to \(path); only you can read it"))
+                ]
+            })
+    }
+
+    /// Compares the broker with what `read` finds. `name` must hold no password.
+    static func compare(
+        with name: String, vhost: String?, takesPasswords: Bool,
+        read: @escaping @Sendable (BrokerServices) async throws(EndpointError) -> DefinitionsSource
+    ) -> Mutation {
+        Mutation(
+            words: Words(verb: "compare with", inProgress: "Comparing with", noun: "definitions", title: name),
+            target: ObjectID(vhost: vhost ?? "", name: name),
+            perform: { context throws(EndpointError) in
+                let request = DefinitionsComparison.Request(
+                    source: try await read(context), vhost: vhost, takesPasswords: takesPasswords)
+                return .compared(try await request.compare(with: context.endpoint))
+            },
+            onlyReads: true,
+            didEnd: { state, result in
+
+                guard case .success(.compared(let found)) = result else { return [] }
+                let key = found.sentCount == 0 ? "" : "; \(state.keyName(of: .importDefinitions)) imports"
+                return DefinitionsPanel.list(found, at: state.now) + [
+                    .status(StatusMessage(outcome: .accepted, text: "Compared, nothing was sent\(key)."))
+                ]
+            })
+    }
+
+    /// Sends the differences on the screen, unless the broker has changed since. Then it compares again.
+    static func importDefinitions(_ shown: DefinitionsComparison, isFiltered: Bool) -> Mutation {
+        let (request, sent) = (shown.request, shown.differences.filter(\.isSent))
+
+        return Mutation(
+            words: Words(
+                verb: "import", inProgress: "Importing", noun: "definitions", title: "from \(request.source.name)"),
+            target: ObjectID(vhost: request.vhost ?? "", name: request.source.name), logged: shown.logged,
+            readBlastRadius: { _ in
+                let sentences = shown.sentences(isFiltered: isFiltered)
+                return BlastRadius { _ in sentences }
+            },
+            perform: { context throws(EndpointError) in
+                let fresh = try await request.compare(with: context.endpoint)
+                guard fresh.differences.filter(\.isSent) == sent else {
+                    throw .notBegun("the import", reason: "the broker has changed since the comparison; compare again")
+                }
+                try await fresh.send(to: context.endpoint)
+                // The broker may refuse the login that has just changed, and that is no failure of the import.
+                return fresh.loginWarning == nil
+                    ? .compared(try await request.afterImport.compare(with: context.endpoint)) : .accepted
+            },
+            didEnd: { state, result in
+
+                switch result {
+                case .success(.compared(let found)):
+                    let text =
+                        "import: \(sent.count.counting("definition")) sent; compared again: \(found.summary)"
+                    return DefinitionsPanel.list(found, at: state.now) + [
+                        .status(StatusMessage(outcome: found.sentCount == 0 ? .accepted : .failed, text: text))
+                    ]
+                case .failure(.notBegun): return []
+                case .failure: return [.appendToStatus(". A part may be there: compare again.")]
+                case .success:
+                    return [DefinitionsPanel.change { $0.comparison = Sample() }, .reload(nil)]
+                }
+            })
+    }
+}
+
+extension DefinitionsComparison {
+
+    /// What an import does, for its confirmation.
+    fileprivate func sentences(isFiltered: Bool) -> [String] {
+        func kinds(_ verdict: Difference.Verdict, _ verb: String) -> String? {
+            let counts = Dictionary(grouping: differences.filter { $0.verdict == verdict }, by: \.item.id.kind)
+                .sorted { $0.key.rawValue < $1.key.rawValue }.map { "\($0.key.noun) \($0.value.count.grouped)" }
+            return counts.isEmpty ? nil : "\(verb): \(counts.joined(separator: ", "))."
+        }
+        let addsVhost = differences.contains { $0.verdict == .added && $0.item.id.kind == .vhost }
+        return [
+            loginWarning,
+            isFiltered ? "The rows that the filter hides are sent too. To send less, compare one vhost." : nil,
+            kinds(.added, "Added"),
+            kinds(.changed, "Replaced"), messageWarning,
+            "No definition is deleted."
+                + (blockedCount == 0 ? "" : " Left out: \(blockedCount.grouped) marked cannot."),
+            addsVhost ? broker.user.map { "\($0.name) gets all permissions in the new vhosts." } : nil,
+        ].compactMap { $0 } + notes
+    }
+}
+
+extension Form {
+    fileprivate static func exportDefinitions(_ state: any PanelContext) -> Form {
+        Form(
+            "Export definitions", verb: "Export",
+            warning: "The file holds the hashes of passwords, and the passwords in URIs.",
+            fields: [.suggestion(.file, "definitions.json").hint("a new file; none is overwritten"), scope(state)],
+            at: state.now
+        ) { fields throws(Problem) in
+            if fields[.file].text.isEmpty { throw Problem(.file, "a file is needed") }
+            return .exportDefinitions(to: fields[.file].text, vhost: fields[.vhost].filled)
+        }
+    }
+
+    fileprivate static func compareWithFile(_ state: any PanelContext) -> Form {
+        let file = Field.suggestion(.file, "definitions.json").hint("JSON, as RabbitMQ, LavinMQ or Warren exports it")
+        return Form("Compare with a file", verb: "Compare", fields: [file, scope(state), passwords], at: state.now) {
+            fields throws(Problem) in
+            let path = fields[.file].text
+            if path.isEmpty { throw Problem(.file, "a file is needed") }
+            return .compare(with: path, vhost: fields[.vhost].filled, takesPasswords: fields[.passwords].isOn) {
+                _ throws(EndpointError) in try .read(file: path)
+            }
+        }
+    }
+
+    fileprivate static func compareWithBroker(_ state: any PanelContext) -> Form {
+        Form(
+            "Compare with another broker", verb: "Compare",
+            fields: [
+                .text(.broker).completing(
+                    .fixed(state.broker.contexts.map(\.name).filter { $0 != state.contextName })
+                )
+                .hint("the name of a context, or a URL such as https://mq.example:15671"),
+                .text(.user).hint("only for a URL; empty for guest"), .secret(.password).hint("only for a URL"),
+                scope(state), passwords,
+            ], at: state.now
+        ) { fields throws(Problem) in
+            let other = OtherBroker(
+                name: fields[.broker].text, user: fields[.user].filled, password: fields[.password].filled)
+            if other.name.isEmpty { throw Problem(.broker, "a context or a URL is needed") }
+            if other.name.contains("@") {
+                throw Problem(.broker, "put the user and the password into their own fields")
+            }
+            if !other.isURL, other.user ?? other.password != nil { throw Problem(.user, "a context has its own login") }
+            if other.user != nil, other.password == nil { throw Problem(.password, "the user's password is needed") }
+            return .compare(
+                with: other.name.hidingPasswords, vhost: fields[.vhost].filled, takesPasswords: fields[.passwords].isOn
+            ) {
+                context throws(EndpointError) in
+                guard let read = context.otherBrokers else {
+                    throw .notBegun("the comparison", reason: "this console cannot reach other brokers")
+                }
+                return try await read(other)
+            }
+        }
+    }
+
+    private static func scope(_ state: any PanelContext) -> Field {
+        .vhost(state.pageRequest.vhost ?? "").hint("empty for the whole broker")
+    }
+
+    private static let passwords = Field.flag(.passwords, false)
+        .hint("whether existing users get the source's passwords")
+}
+
+extension Form.Field {
+    /// Its text; nil if it is empty.
+    fileprivate var filled: String? { text.isEmpty ? nil : text }
+}

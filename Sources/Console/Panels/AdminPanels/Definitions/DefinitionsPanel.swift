@@ -1,0 +1,135 @@
+package import WarrenChanges
+
+/// Exports definitions, and lists the differences to a file or another broker before they are imported.
+package struct DefinitionsPanel: ListPanel {
+    package static let title = PanelTitle(tab: "Definitions", summary: "export, compare and import definitions")
+    package static let needs: [Precondition] = [.tag(.administrator)]
+    package static let isPerVhost = false
+    package static let actions = PanelActions(
+        both: [.importDefinitions], list: [.exportDefinitions, .compareWithFile, .compareWithBroker])
+
+    package static let listing = Listing(
+        differenceColumns,
+        items: { $0[DefinitionsPanel.self].comparison.map(\.differences).page() },
+        ref: { $0.ref },
+        unlisted: { _ in nil },
+        rows: { differences, _ in
+            differences.map {
+                Row(
+                    $0.ref, $0, words: $0.consequence + " " + $0.details,
+                    role: $0.role == .critical ? .warning : .dim)
+            }
+        })
+
+    /// The last comparison. The user imports what was compared, so it is never polled.
+    package var comparison = Sample<DefinitionsComparison>()
+
+    package init() {}
+
+    /// A comparison is not refreshed by itself.
+    package static func freshness(_ state: any PanelContext) -> Freshness {
+        guard state[Self.self].comparison.value != nil else { return Freshness(state.monitor.overview) }
+        var freshness = Freshness(state[Self.self].comparison)
+        freshness.isFrozen = true
+        return freshness
+    }
+
+    package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
+        guard let comparison = state[Self.self].comparison.value,
+            let difference = comparison.differences.first(where: { $0.ref == ref })
+        else { return nil }
+        var detail = ObjectDetail(lines: [.row(difference.consequence, difference.role, nil)])
+        detail.needsWholeWidth = true
+        if !ref.id.vhost.isEmpty { detail.add("vhost", ref.id.vhost) }
+        let sides = [("ON THIS BROKER", \Difference.Field.here), ("IN \(comparison.request.source.name)", \.source)]
+        for (title, side) in sides
+        where difference.fields.contains(where: { difference.isInBoth || $0[keyPath: side] != nil }) {
+            detail.head(title)
+            for field in difference.fields { detail.add(field.name, field[keyPath: side] ?? "default") }
+        }
+        return detail
+    }
+
+    /// Draws the differences; before a comparison, and if there are none, what can be done.
+    package static func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
+        let comparison = state[Self.self].comparison.value
+        if let comparison, !comparison.isEqual {
+            ObjectListView.draw(state, &canvas)
+            guard state.list.opened == nil else { return }
+            let box = state.listLayout.box
+            let headline = TextWidth.cutMiddle(comparison.headline, box.columns - 6)
+            canvas.putInBorder([(headline, .title)], column: 2, row: box.endRow - 1, of: box)
+            return
+        }
+        canvas.draw(TitledBox("definitions", isFocused: true), in: Rect(canvas.size)) {
+            drawHelp(comparison, state, &$0)
+        }
+    }
+
+    private static func drawHelp(
+        _ comparison: DefinitionsComparison?, _ state: any PanelContext, _ canvas: inout Canvas
+    ) {
+        var paragraphs: [(key: String, text: String, role: ThemeRole)] =
+            comparison.map { found in
+                [("", found.headline, .good)]
+                    + found.notes.map { ("", $0, .dim) }
+            } ?? [
+                (
+                    "",
+                    "Definitions are the users, vhosts, policies, exchanges, queues and bindings, without messages.",
+                    .text
+                )
+            ]
+        paragraphs.append(("", "", .text))
+        paragraphs += [Action.exportDefinitions, .compareWithFile, .compareWithBroker].map {
+            (state.keyName(of: $0), $0.description, .text)
+        }
+        paragraphs += [("", "", .text), ("", "Nothing is imported before you have seen the differences.", .dim)]
+        let body = 0..<canvas.size.rows
+        var row = body.lowerBound
+        for (key, text, role) in paragraphs {
+            let column = key.isEmpty ? 0 : 3 + TextWidth.of(key)
+            if row < body.upperBound { canvas.put(key, .key, column: 1, row: row) }
+            for line in text.isEmpty ? [""] : TextWidth.wrap(text, canvas.size.columns - column)
+            where row < body.upperBound {
+                canvas.put(line, role, column: column, row: row)
+                row += 1
+            }
+        }
+    }
+
+}
+
+extension Difference {
+    fileprivate var ref: ObjectRef {
+        ObjectRef(.definitions, ObjectID(vhost: item.id.vhost, name: item.title), noun: item.id.kind.noun)
+    }
+
+    fileprivate var role: ThemeRole {
+        switch verdict {
+        case .added: .good
+        case .changed: .warning
+        case .blocked: .critical
+        case .onlyHere: .dim
+        }
+    }
+}
+
+extension DefinitionsComparison {
+    fileprivate var headline: String {
+        "\(request.vhost.map { "Vhost \($0) against" } ?? "Against") \(request.source.name): \(summary)"
+    }
+}
+
+private let differenceColumns: [Column<Difference>] = [
+    .searched(\.item.title),
+    .name("DEFINITION", 28, "+ is added, ~ is changed, ! cannot be imported, = is only here; then its kind and name") {
+        "\($0.verdict.label.sign) \($0.item.id.kind.noun) \($0.item.title)"
+    }.styled(\.role),
+    .text("IMPORT", 6, 2, "what an import does: add, change, cannot, or it stays", \.verdict.label.word)
+        .field("import", "add, change, cannot or stays").styled(\.role),
+    .field("kind", "queue, exchange, binding, user, policy …", text: \.item.id.kind.noun),
+    .text("VHOST", 8, 1, "the vhost it is in", \.item.id.vhost).field("vhost"),
+    .text("HERE → SOURCE", 28, 3, "the fields that differ, or all fields of a new item", \.details)
+        .wider((120, 48), (160, 80)).styled(.dim),
+]

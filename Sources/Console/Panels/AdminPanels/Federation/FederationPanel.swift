@@ -1,0 +1,91 @@
+import WarrenChanges
+
+/// Every link from an upstream to a federated exchange or queue.
+package struct FederationPanel: ListPanel {
+    package static let title = PanelTitle(tab: "Federation", summary: "every federation link with its state")
+    package static let needs: [Precondition] = [.forwarding, .seesLinks]
+    package static let polls: Set<Resource> = [.list(.federationLinks)]
+    package static let actions = PanelActions(both: [.restartLink])
+
+    package static let listing = Listing(
+        FederationRows.columns,
+        emptyHint:
+            "A link needs a parameter federation-upstream, and a policy that names it for an exchange or a queue.",
+        items: { $0.monitor[.federationLinks].page() }, ref: { $0.ref }, unlisted: { ObjectRef(.federationLinks, $0) },
+        rows: { links, state in links.map { FederationRows.row($0, showsVhost: state.monitor.showsVhost) } })
+
+    package init() {}
+
+    package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
+        state.monitor[.federationLinks].value?.first { $0.ref == ref }.map {
+            ObjectDetail($0)
+        }
+    }
+}
+
+extension PolledList<[FederationLink]> {
+    package static let federationLinks = Self(
+        "federation links", rowCount: \.count,
+        fetch: { endpoint, vhost throws(EndpointError) in
+            try await endpoint.forwarding().federationLinks().filter { vhost == nil || $0.vhost === vhost }.distinct
+        })
+}
+
+extension FederationLink {
+    /// A link has no name, so its ends are its identity. It stays the same when the link moves to another node.
+    package var ref: ObjectRef {
+        let other = upstreamResource.flatMap { $0 == resource ? nil : " (\($0))" } ?? ""
+        return ObjectRef(.federationLinks, ObjectID(vhost: vhost, name: "\(type) \(resource) from \(upstream)\(other)"))
+    }
+}
+
+extension [FederationLink] {
+    /// Each link once. If several nodes report it, the one that runs counts.
+    fileprivate var distinct: [FederationLink] {
+        Dictionary(map { ($0.ref.id, $0) }) { $0.status == "running" ? $0 : $1 }.sorted { $0.key < $1.key }.map(\.value)
+    }
+}
+
+extension Precondition {
+    /// LavinMQ shows its links to every user.
+    fileprivate static let seesLinks = Precondition.endpoint { endpoint, state in
+        endpoint.product == .rabbitMQ ? Precondition.tag(.monitoring).refusal(state) : nil
+    }
+}
+
+extension Action {
+    package static let restartLink = Action(
+        name: "restart-link", defaultKeys: ["r"], label: "restart",
+        description: "stop the federation link and start it again",
+        group: .change, isDangerous: true, needsSelection: true, needs: [.forwarding, .restarting], footerRank: 2,
+        naming: .target,
+        run: { state in state.act(on: state.list.target) { [.confirm(.restartLink($0.id))] } })
+}
+
+extension Mutation {
+    /// Restarts a federation link on the node that runs it at that moment.
+    package static func restartLink(_ id: ObjectID) -> Mutation {
+        @Sendable func read(_ endpoint: any Inspecting) async throws(EndpointError) -> FederationLink {
+            let links = try await endpoint.forwarding().federationLinks().distinct
+            if let link = links.first(where: { $0.ref.id == id }) { return link }
+            throw .notFound("the link of \(id.name) in vhost '\(id.vhost)'")
+        }
+        return Mutation(
+            words: Words(verb: "restart", inProgress: "Restarting", noun: "federation link", title: id.name),
+            target: id,
+            readBlastRadius: { endpoint throws(EndpointError) in
+                let link = try await read(endpoint)
+                return BlastRadius { age in
+                    [
+                        "Its state is \(link.status ?? "unknown") (\(age)). It connects again to \(link.upstreamTitle).",
+                        "With the default ack mode, on-confirm, messages wait at the upstream meanwhile, and those in "
+                            + "flight may arrive twice. With another mode those in flight may be lost.",
+                    ]
+                }
+            },
+            perform: { context throws(EndpointError) in
+                try await context.endpoint(as: (any Forwarding).self).restart(read(context.endpoint))
+                return .accepted
+            })
+    }
+}

@@ -1,0 +1,83 @@
+import Foundation
+import WarrenChanges
+
+/// A runtime parameter or a global one. The console keeps it only without its passwords.
+struct ListedParameter: Hashable, Sendable, Encodable {
+    /// The component of a global parameter on the screen and in the form.
+    static let global = "global"
+
+    /// Nil for a global parameter.
+    var vhost: String?
+    var component: String
+    var name: String
+    var value: JSONValue
+
+    var id: ObjectID { ObjectID(vhost: vhost ?? "", name: name) }
+
+    /// A shovel and an upstream may have the same name.
+    package var ref: ObjectRef { ObjectRef(.parameters, id, noun: "\(component) parameter") }
+
+    /// The same parameter for people.
+    var hidingPasswords: ListedParameter {
+        var hidden = self
+        hidden.value = vhost == nil && JSONValue.isSecret(name) ? .string(.hiddenPassword) : value.hidingPasswords
+        return hidden
+    }
+
+    /// Reads the global parameters and those of a vhost, or of all, with their passwords.
+    static func read(_ endpoint: any Inspecting, vhost: String?) async throws(EndpointError) -> [ListedParameter] {
+        let endpoint = try endpoint.configuring
+        let globals = try await endpoint.settings([.globalParameter], vhost: nil, name: nil).globalParameters
+        return globals.map { ListedParameter(component: global, name: $0.name, value: $0.value) }
+            + (try await endpoint.runtimeParameters(vhost: vhost)).map {
+                ListedParameter(vhost: $0.vhost, component: $0.component, name: $0.name, value: $0.value)
+            }
+    }
+
+    /// The parameter as the broker has it now, with its passwords; nil if there is none.
+    func stored(_ endpoint: any Inspecting) async throws(EndpointError) -> ListedParameter? {
+        try await Self.read(endpoint, vhost: vhost).first { $0.ref == ref }
+    }
+}
+
+extension JSONValue {
+
+    /// This edited value with the passwords that were hidden when it was `shown`. A part that was not edited gets its
+    /// `stored` value back. Nil if an edited part still has a hidden password: it must not go to another address.
+    func restoringPasswords(shown: JSONValue?, stored: JSONValue?) -> JSONValue? {
+        if self == shown { return stored }
+        switch (self, shown, stored) {
+        case (.object(let fields), .object(let shown)?, .object(let stored)?):
+            let restored = fields.keys.sorted().compactMap { name in
+                fields[name]?.restoringPasswords(shown: shown[name], stored: stored[name]).map { (name, $0) }
+            }
+            return restored.count == fields.count ? .object(Dictionary(uniqueKeysWithValues: restored)) : nil
+        case (.array(let values), .array(let shown)?, .array(let stored)?) where shown.count == stored.count:
+            let restored = values.compactMap { value in
+                shown.firstIndex(of: value).map { stored[$0] } ?? value.restoringPasswords(shown: nil, stored: nil)
+            }
+            return restored.count == values.count ? .array(restored) : nil
+        default: return filling(password: "") == self ? self : nil
+        }
+    }
+
+    /// The value with a password in place of every hidden one.
+    func filling(password: String) -> JSONValue {
+        switch self {
+        case .string(.hiddenPassword): return .string(password)
+        case .string(let text):
+            // RFC 3986 §2.3: all other bytes are escaped in a URI.
+            let escaped = password.utf8.map { byte in
+                let character = Character(Unicode.Scalar(byte))
+                let isPlain = byte < 128 && (character.isLetter || character.isNumber || "-._~".contains(character))
+                return isPlain ? String(character) : (byte < 16 ? "%0" : "%") + String(byte, radix: 16, uppercase: true)
+            }.joined()
+            return .string(
+                text.replacing(":\(String.hiddenPassword)@", with: ":\(escaped)@")
+                    .replacing("=\(String.hiddenPassword)", with: "=\(escaped)"))
+        case .array(let values): return .array(values.map { $0.filling(password: password) })
+        case .object(let fields): return .object(fields.mapValues { $0.filling(password: password) })
+        case .null, .bool, .integer, .number: return self
+        }
+    }
+}

@@ -1,0 +1,57 @@
+/// One regular expression of a permission, and what it allows in plain words.
+struct NameRule {
+    let expression: String
+
+    init(_ expression: String) { self.expression = expression }
+
+    var allowsAll: Bool { [".*", "^.*", ".*$", "^.*$", "^"].contains(expression) }
+    var allowsNone: Bool { expression.isEmpty || expression == "^$" }
+
+    /// "all names", "names that begin with "app."", or for an expression that is not that simple, the expression.
+    func words(_ things: String = "names") -> String {
+        if allowsAll { return "all \(things)" }
+        if allowsNone { return "no \(things)" }
+        let parts = expression.split(separator: "|", omittingEmptySubsequences: false).map(Self.words)
+        guard !parts.contains(nil) else { return "\(things) that match \(expression)" }
+        return "\(things) that " + parts.compactMap { $0 }.joined(separator: " or ")
+    }
+
+    /// Nil unless the alternative is a literal text with or without anchors.
+    private static func words(_ alternative: Substring) -> String? {
+        var rest = alternative
+        let (isAtStart, isAtEnd) = (rest.hasPrefix("^"), rest.hasSuffix("$") && !rest.hasSuffix(".*$"))
+        if isAtStart { rest.removeFirst() }
+        if rest.hasSuffix("$") { rest.removeLast() }
+        if rest.hasSuffix(".*") { rest.removeLast(2) }
+        guard let text = literal(rest), !text.isEmpty else { return nil }
+        let verb = isAtStart ? (isAtEnd ? "equal" : "begin with") : (isAtEnd ? "end with" : "contain")
+        return "\(verb) \"\(text)\""
+    }
+
+    private static func literal(_ expression: Substring) -> String? {
+        var (text, isEscaped) = ("", false)
+        for character in expression {
+            // A letter or a digit behind a backslash is a class or a reference.
+            if isEscaped ? character.isLetter || character.isNumber : "^$.?*+()[]{}".contains(character) { return nil }
+            isEscaped = !isEscaped && character == "\\"
+            if !isEscaped { text.append(character) }
+        }
+        return isEscaped ? nil : text
+    }
+}
+
+extension PermissionInfo {
+    /// What it allows, as the rest of a sentence about its user.
+    var words: String {
+        let rules = [configure, write, read].map(NameRule.init)
+        if rules.allSatisfy(\.allowsAll) { return "may declare, write and read every queue and exchange" }
+        if rules.allSatisfy(\.allowsNone) { return "may connect, and do nothing else" }
+        return "may declare \(rules[0].words()), write to \(rules[1].words()), and read from \(rules[2].words())"
+    }
+
+    /// Its three expressions.
+    var expressions: String {
+        [("configure", configure), ("write", write), ("read", read)].map { "\($0) \($1.isEmpty ? "\"\"" : $1)" }
+            .joined(separator: "  ")
+    }
+}

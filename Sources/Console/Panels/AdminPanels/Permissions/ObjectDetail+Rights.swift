@@ -1,0 +1,117 @@
+/// "What may this user do here": in words, and for each queue and exchange of the vhost.
+extension ObjectDetail {
+    /// Most queues, and most exchanges, that are listed. The others are counted.
+    private static let maxListed = 500
+
+    /// `isWhole`: whether the queues and exchanges of the cell are requested.
+    init(rightsOf cell: PermissionCell, isWhole: Bool, _ state: any PanelContext) {
+        self.init()
+        needsWholeWidth = state.list.opened != nil
+        add("vhost", cell.vhost)
+        guard let permission = cell.permission else {
+            add("access", "none: the broker refuses its connections")
+            add(topics: cell)
+            return
+        }
+        add("declare, delete", NameRule(permission.configure).words())
+        add("publish, bind to", NameRule(permission.write).words())
+        add("consume, bind from", NameRule(permission.read).words())
+        add("management", cell.user.managementWords)
+        add(topics: cell)
+        guard isWhole else { return }
+        guard let detail = state.monitor.detail.value, detail.target == .permission(permission) else {
+            head("QUEUES AND EXCHANGES")
+            lines.append(.row(state.monitor.detail.error?.message ?? "Loading …", .dim, nil))
+            return
+        }
+        let width = state.panelSize.columns - 6
+        let (queues, exchanges) = (detail.rights.filter(\.isQueue), detail.rights.filter { !$0.isQueue })
+        add(
+            queues, "QUEUES", [("declare", .declare), ("consume", .consume), ("purge", .purge), ("bind to", .bindTo)],
+            cell, width)
+        add(
+            exchanges, "EXCHANGES",
+            [("declare", .declare), ("publish", .publish), ("bind from", .bindFrom), ("bind to", .bindTo)], cell, width)
+        lines.append(.empty)
+        for note in Self.notes(detail.rights) { lines += TextWidth.wrap(note, width).map { .row($0, .dim, nil) } }
+    }
+
+    /// Adds the line of a permission, which opens its cell.
+    package mutating func add(_ permission: PermissionInfo, named name: String) {
+        let link = Link(opens: .permission(user: permission.user, vhost: permission.vhost))
+        lines.append(
+            .row("\(TextWidth.padRight(name, max(20, TextWidth.of(name))))  \(permission.expressions)", .text, link))
+    }
+
+    private mutating func add(topics cell: PermissionCell) {
+        for topic in cell.topics {
+            // RabbitMQ puts the names into the expression as they are.
+            func words(_ expression: String) -> String {
+                NameRule(expression.replacing("{username}", with: topic.user).replacing("{vhost}", with: topic.vhost))
+                    .words("keys")
+            }
+            head("TOPIC PERMISSION ON \(topic.exchange)")
+            add("publish with", words(topic.write))
+            add("bind with", words(topic.read))
+        }
+    }
+
+    /// Adds a table with a row for each object. Those that the user may use come first.
+    private mutating func add(
+        _ objects: [ObjectRights], _ title: String, _ columns: [(String, ObjectRights.Operation)],
+        _ cell: PermissionCell, _ width: Int
+    ) {
+        let usable = objects.filter(\.allowsAny)
+        let listed = (usable + objects.filter { !$0.allowsAny }).prefix(Self.maxListed)
+        let cellWidth = width >= 64 ? 11 : 6
+        let nameWidth = max(
+            4, min(width - cellWidth * columns.count, listed.reduce(32) { max($0, TextWidth.of($1.name) + 2) }))
+        func line(_ name: String, _ width: Int, _ cells: [String]) -> String {
+            TextWidth.padRight(TextWidth.cutMiddle(name, width - 1), width)
+                + cells.map { TextWidth.padRight(TextWidth.cutEnd($0, cellWidth - 1), cellWidth) }.joined()
+        }
+        let counts = "\(title) \(usable.count.grouped) of \(objects.count.grouped) usable"
+        head(line(counts, nameWidth + 2, columns.map(\.0)))
+        let topics = cell.topics
+        for object in listed {
+            let topic = object.isTopic ? topics.first { $0.exchange === object.name } : nil
+            let cells = columns.map { Self.word(object, $1, topic) }
+            let id = ObjectID(vhost: cell.vhost, name: object.name)
+            lines.append(
+                .row(
+                    line(object.name.isEmpty ? "(default)" : object.name, nameWidth, cells),
+                    object.allowsAny ? .text : .dim, Link(opens: object.isQueue ? .queue(id) : .exchange(id))))
+        }
+        if objects.count > listed.count {
+            lines.append(.row("and \((objects.count - listed.count).grouped) more", .dim, nil))
+        }
+    }
+
+    private static func word(
+        _ object: ObjectRights, _ operation: ObjectRights.Operation, _ topic: TopicPermissionInfo?
+    ) -> String {
+        switch object.answers[operation] ?? .never {
+        case .no: return "no"
+        case .never: return "never"
+        case .unknown: return "?"
+        case .yes:
+            let keys = (operation == .publish ? topic?.write : operation == .bindFrom ? topic?.read : nil).map(
+                NameRule.init)
+            return keys?.allowsAll == false ? (keys?.allowsNone == true ? "empty key" : "some keys") : "yes"
+        }
+    }
+
+    private static func notes(_ rights: [ObjectRights]) -> [String] {
+        var notes = [
+            "A binding needs \"bind from\" on its exchange and \"bind to\" on its destination.",
+            "\"declare\" means to create or delete it. \"never\": no user may do it.",
+        ]
+        if rights.contains(where: { $0.name.isEmpty && $0.answers[.publish] == .yes }) {
+            notes.append("Through the default exchange this user can publish to every queue.")
+        }
+        if rights.contains(where: { $0.answers.values.contains(.unknown) }) {
+            notes.append("?: the console cannot read this expression, or it reaches the limit of matching.")
+        }
+        return notes
+    }
+}

@@ -1,0 +1,194 @@
+import WarrenChanges
+
+extension Action {
+    static let setPermission = Action(
+        name: "set-permission", defaultKeys: ["c", "e"], label: "set",
+        description: "set what the user may declare, write and read in this vhost",
+        group: .change, isDangerous: true, needsSelection: true, needs: [.tag(.administrator)], footerRank: 2,
+        run: { state in
+            state.act(on: state.targetCell) { cell in
+                let texts = cell.permission.map { [$0.configure, $0.write, $0.read] } ?? []
+                return [.form(.permission(cell, at: state.now), editing: texts)]
+            }
+        })
+
+    static let clearPermission = Action(
+        name: "clear-permission", defaultKeys: [.control("d")], label: "clear",
+        description: "take the user's access to this vhost away",
+        group: .change, isDangerous: true, needsSelection: true, needs: [.tag(.administrator), .setCell], footerRank: 3,
+        run: { state in
+            state.act(on: state.targetCell) { [.confirm(.clearPermission($0, isLogin: $0.user.name === state.login))] }
+        })
+
+    static let setTopicPermission = Action(
+        name: "set-topic-permission", defaultKeys: ["t"], label: "topic",
+        description: "limit the user's routing keys on a topic exchange",
+        group: .change, isDangerous: true, needsSelection: true, needs: [.tag(.administrator), .topicPermissions],
+        footerRank: 4,
+        run: { state in
+            state.act(on: state.targetCell) { cell in
+                state.chooseTopic(of: cell, verb: "Edit", orNew: true) { state, known in
+                    let texts = known.map { [$0.exchange, $0.write, $0.read] } ?? []
+                    return [.form(.topicPermission(cell, known, at: state.now), editing: texts)]
+                }
+            }
+        })
+
+    static let clearTopicPermission = Action(
+        name: "clear-topic-permission", defaultKeys: ["x"], label: "clear topic",
+        description: "allow the user all routing keys on a topic exchange again",
+        group: .change, isDangerous: true, needsSelection: true,
+        needs: [.tag(.administrator), .topicPermissions, .cellWithTopics], footerRank: 4,
+        run: { state in
+            state.act(on: state.targetCell) { cell in
+                state.chooseTopic(of: cell, verb: "Clear", orNew: false) { state, known in
+                    known.map { [.confirm(.clearTopicPermission($0))] } ?? []
+                }
+            }
+        })
+}
+
+extension Precondition {
+    fileprivate static let topicPermissions = Precondition.endpoint { endpoint, _ in
+        endpoint.hasTopicPermissions ? nil : "\(endpoint.productTitle) has no topic permissions"
+    }
+
+    fileprivate static let setCell = Precondition { state in
+        state.targetCell.flatMap { $0.permission == nil ? "\($0.user.name) has no permission in \($0.vhost)" : nil }
+    }
+
+    fileprivate static let cellWithTopics = Precondition { state in
+        state.targetCell.flatMap { $0.topics.isEmpty ? "\($0.user.name) has no topic permission in \($0.vhost)" : nil }
+    }
+}
+
+extension PanelContext {
+    fileprivate var targetCell: PermissionCell? { panel == .permissions ? cell(list.target) : nil }
+
+    /// Asks which topic permission of a cell is meant, unless there is only one choice. Nil stands for a new one.
+    fileprivate func chooseTopic(
+        of cell: PermissionCell, verb: String, orNew: Bool,
+        then next: @escaping @Sendable (any PanelContext, TopicPermissionInfo?) -> [PanelEffect]
+    ) -> [PanelEffect] {
+        let choices = cell.topics.map(\.exchange) + (orNew ? ["(another exchange)"] : [])
+        guard choices.count > 1 else { return next(self, cell.topics.first) }
+        return [
+            .form(
+                .leading(
+                    "Topic permissions of \(cell.title)", verb: verb, fields: [.choice(.exchange, choices)], at: now
+                ) {
+                    let exchange = $0[.exchange].text
+                    return { state in next(state, cell.topics.first { $0.exchange === exchange }) }
+                })
+        ]
+    }
+}
+
+extension Mutation {
+    static func setPermission(_ may: PermissionInfo) -> Mutation {
+        set(
+            .permission(may), "permission",
+            logged: ["configure": .string(may.configure), "write": .string(may.write), "read": .string(may.read)])
+    }
+
+    static func setTopicPermission(_ may: TopicPermissionInfo) -> Mutation {
+        set(
+            .topicPermission(may), "topic permission",
+            logged: ["exchange": .string(may.exchange), "write": .string(may.write), "read": .string(may.read)])
+    }
+
+    private static func set(_ setting: Setting, _ noun: String, logged: [String: JSONValue]) -> Mutation {
+        let id = setting.id
+        return Mutation(
+            words: Words(verb: "set", inProgress: "Setting", noun: noun, title: "\(noun) of \(id.name) in \(id.vhost)"),
+            target: ObjectID(vhost: id.vhost, name: id.name), logged: logged,
+            perform: { context throws(EndpointError) in
+                try await context.endpoint.configuring.set([setting])
+                return .accepted
+            }, evidence: .setting(setting))
+    }
+
+    static func clearPermission(_ cell: PermissionCell, isLogin: Bool) -> Mutation {
+        let (name, vhost) = (cell.user.name, cell.vhost)
+        let id = Setting.ID(.permission, vhost: vhost, name: name)
+        return clear("permission", id, title: "permission of \(cell.title)") { endpoint throws(EndpointError) in
+            let user = try await ListedUser.read(endpoint, user: name)
+            guard let permission = user.permission(in: vhost) else { throw .notFound(id.description) }
+            var sentences = ["The broker will refuse connections of \(name) to this vhost. Open connections stay."]
+            if isLogin { sentences.append("This console is logged in as \(name), and will no longer see its queues.") }
+            sentences.append("Now: \(permission.expressions)")
+            if !user.topicPermissions(in: vhost).isEmpty { sentences.append("Its topic permissions stay.") }
+            return BlastRadius { [sentences] _ in sentences }
+        }
+    }
+
+    /// Clears a topic permission, which allows more than before.
+    static func clearTopicPermission(_ known: TopicPermissionInfo) -> Mutation {
+        let id = Setting.topicPermission(known).id
+        let title = "topic permission of \(known.user) on \(known.exchange)"
+        return clear("topic permission", id, title: title) { endpoint throws(EndpointError) in
+            let topics = try await ListedUser.read(endpoint, user: known.user).topicPermissions(in: known.vhost)
+            guard let topic = topics.first(where: { $0.exchange === known.exchange }) else {
+                throw .notFound(id.description)
+            }
+            return BlastRadius { _ in
+                [
+                    "This allows more: \(topic.user) may then use every routing key on \(topic.exchange).",
+                    "Now: write \(topic.write)  read \(topic.read)",
+                ]
+            }
+        }
+    }
+}
+
+extension Form {
+    private static let expressionHint = ".* for all, empty for none, ^app\\. for a prefix"
+
+    /// Sets the permission of a cell.
+    static func permission(_ cell: PermissionCell, at now: Duration) -> Form {
+        let known = cell.permission
+        return Form(
+            "Permission of \(cell.title)", verb: "Set",
+            fields: [
+                expression(.configure, known?.configure, "Names to declare and delete"),
+                expression(.write, known?.write, "Exchanges to publish to, queues to bind"),
+                expression(.read, known?.read, "Queues to consume and purge, exchanges to bind from"),
+            ], at: now
+        ) { fields throws(Problem) in
+            for field in fields { try check(expression: field.text, field: field.key) }
+            return .setPermission(
+                PermissionInfo(
+                    user: cell.user.name, vhost: cell.vhost, configure: fields[.configure].text,
+                    write: fields[.write].text,
+                    read: fields[.read].text))
+        }
+    }
+
+    /// Sets a new topic permission of a cell, or changes a known one.
+    static func topicPermission(_ cell: PermissionCell, _ known: TopicPermissionInfo?, at now: Duration) -> Form {
+        let topicExchanges = Names(resources: [.list(.exchanges)]) { _, _, monitor in
+            (monitor.exchanges.value?.items ?? []).filter { $0.vhost === cell.vhost && $0.type == "topic" }.map(\.name)
+        }
+        return Form(
+            "Topic permission of \(cell.title)", verb: "Set",
+            warning: cell.permission == nil ? "It has no effect until the user has a permission in this vhost." : nil,
+            fields: [
+                .text(.exchange, known?.exchange ?? "").completing(topicExchanges).hint("a topic exchange"),
+                expression(.write, known?.write, "Keys to publish with; {username} and {vhost} are filled in"),
+                expression(.read, known?.read, "Keys to bind with; {username} and {vhost} are filled in"),
+            ], at: now
+        ) { fields throws(Problem) in
+            try check(newName: fields[.exchange].text, field: .exchange, of: "topic exchange", taken: [])
+            for key in [FieldKey.write, .read] { try check(expression: fields[key].text, field: key) }
+            return .setTopicPermission(
+                TopicPermissionInfo(
+                    user: cell.user.name, vhost: cell.vhost, exchange: fields[.exchange].text,
+                    write: fields[.write].text,
+                    read: fields[.read].text))
+        }
+    }
+
+    private static func expression(_ key: FieldKey, _ known: String?, _ meaning: String) -> Field {
+        (known.map { Field.text(key, $0) } ?? .suggestion(key, ".*")).hint("\(meaning): \(expressionHint)")
+    }
+}

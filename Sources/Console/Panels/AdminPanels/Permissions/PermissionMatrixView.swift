@@ -1,0 +1,62 @@
+/// Draws the users as rows and the vhosts as columns, with a legend in the lower border.
+enum PermissionMatrixView {
+    private static let legend = "C configure  W write  R read: all names  c w r: some  +T topic  · none"
+    /// From this width on a cell shows its expressions too.
+    private static let wideCell = 20
+
+    static func draw(
+        _ list: ObjectList, _ state: any PanelContext, in area: Rect, offset: Int, selected: Int?,
+        _ canvas: inout Canvas
+    ) {
+        let longestUser = list.rows.reduce(8) { max($0, TextWidth.of($1.ref.name)) }
+        let nameWidth = min(longestUser, area.columns / 3)
+        let vhosts = state.matrixVhosts
+        let room = max(1, area.columns - nameWidth - 3)
+        let longestVhost = vhosts.reduce(7) { max($0, TextWidth.of($1)) }
+        let width = min(room, max(min(longestVhost, 20) + 2, min(56, room / max(1, vhosts.count))))
+        let cursor = vhosts.firstIndex { $0 === state.selectedMatrixVhost } ?? 0
+        // The columns turn a page at a time, so that they stay in place while the selection moves.
+        let first = cursor - cursor % (room / width)
+        let shown = vhosts.enumerated().dropFirst(first).prefix(room / width)
+        func column(_ place: Int) -> Int { area.column + nameWidth + 3 + (place - first) * width }
+
+        canvas.put("USER", .header, column: area.column + 1, row: area.row)
+        for (place, vhost) in shown {
+            let role: ThemeRole = place == cursor ? .title : .header
+            canvas.put(TextWidth.cutMiddle(vhost, width - 2), role, column: column(place) + 1, row: area.row)
+        }
+        for (line, row) in list.rows.dropFirst(offset).prefix(max(0, area.rows - 1)).enumerated() {
+            guard let user = row.item as? ListedUser else { continue }
+            let (top, isSelected) = (area.row + 1 + line, offset + line == selected)
+            canvas.put(
+                (isSelected ? ">" : " ") + TextWidth.cutMiddle(user.name, nameWidth), isSelected ? .title : .text,
+                column: area.column, row: top)
+            for (place, vhost) in shown {
+                let cell = PermissionCell(user: user, vhost: vhost)
+                let text = TextWidth.cutEnd(text(cell, isWide: width >= wideCell), max(0, width - 2))
+                let role: ThemeRole = state.showsOldFigures ? .stale : cell.permission == nil ? .dim : .text
+                if isSelected, place == cursor {
+                    canvas.put("[\(text)]", .focus, column: column(place), row: top)
+                } else {
+                    canvas.put(text, role, column: column(place) + 1, row: top)
+                }
+            }
+        }
+        let box = state.listLayout.box
+        if shown.count < vhosts.count {
+            canvas.putInCorner(["vhosts \(first + 1)-\(first + shown.count) of \(vhosts.count) ←→"], .key, of: box)
+        }
+        if !list.rows.isEmpty { canvas.putInBorder([(legend, .dim)], column: 2, row: box.endRow - 1, of: box) }
+    }
+
+    private static func text(_ cell: PermissionCell, isWide: Bool) -> String {
+        let topics = cell.topics.isEmpty ? "" : " +T"
+        guard let permission = cell.permission else { return "·" + topics }
+        let expressions = [permission.configure, permission.write, permission.read]
+        let letters = zip(["C", "W", "R"], expressions.map(NameRule.init)).map { letter, rule in
+            rule.allowsAll ? letter : rule.allowsNone ? "-" : letter.lowercased()
+        }.joined()
+        guard isWide, letters != letters.uppercased() else { return letters + topics }
+        return letters + topics + "  " + expressions.map { $0.isEmpty ? "-" : $0 }.joined(separator: "  ")
+    }
+}

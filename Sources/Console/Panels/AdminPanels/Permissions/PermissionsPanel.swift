@@ -1,0 +1,109 @@
+import WarrenChanges
+
+/// The matrix of users and vhosts. A row is a user; the selected cell is that user's permission in one vhost.
+package struct PermissionsPanel: ListPanel {
+    package static let title = PanelTitle(tab: "Permissions", summary: "what each user may do in each vhost")
+    package static let needs: [Precondition] = [.tag(.administrator)]
+    package static let polls: Set<Resource> = [.list(.users)]
+    package static let actions = PanelActions(
+        both: [.setPermission, .clearPermission, .setTopicPermission, .clearTopicPermission])
+
+    package static let listing = Listing(
+        permissionColumns, drawTable: PermissionMatrixView.draw,
+        items: { $0.monitor[.users].page() }, ref: { .permission(user: $0.name, vhost: "") },
+        unlisted: { _ in nil },
+        export: export, words: words,
+        rows: { users, _ in users.map { Row(.permission(user: $0.name, vhost: ""), $0) } })
+
+    /// The vhost of the selected cell; nil until the user chooses one.
+    fileprivate var vhost: String?
+
+    package init() {}
+
+    package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
+        state.cell(ref).flatMap { ObjectDetail(rightsOf: $0, isWhole: ref == detailed(state), state) }
+    }
+
+    /// On a tall screen also the selected cell, unless the broker's lists of queues and exchanges are long.
+    package static func detailed(_ state: any PanelContext) -> ObjectRef? {
+        let totals = state.monitor.overview.value?.objectTotals
+        let isSmall = both(totals?.queues, totals?.exchanges).map { max($0, $1) <= EndpointCapabilities.largestPage }
+        return state.list.opened ?? (state.isTall && isSmall == true ? state.list.selection : nil)
+    }
+
+    package static func request(_ ref: ObjectRef, _ state: any PanelContext) -> DetailTarget? {
+        state.cell(ref)?.permission.map(DetailTarget.permission)
+    }
+
+    package static func target(_ state: any PanelContext) -> ObjectRef? {
+        state.list.opened ?? state.cell(state.list.selection)?.ref
+    }
+
+    package mutating func perform(_ action: Action, _ state: any PanelContext) -> [PanelEffect]? {
+        guard action == .columnsLeft || action == .columnsRight else { return nil }
+        let vhosts = state.matrixVhosts
+        guard let place = vhosts.firstIndex(where: { $0 === state.selectedMatrixVhost }) else { return [] }
+        vhost = vhosts[min(max(0, place + (action == .columnsLeft ? -1 : 1)), vhosts.count - 1)]
+        return []
+    }
+}
+
+extension ObjectRef {
+    /// A cell of the matrix, or with an empty vhost the row of a user.
+    static func permission(user: String, vhost: String) -> ObjectRef {
+        ObjectRef(.permissions, ObjectID(vhost: vhost, name: user))
+    }
+}
+
+/// One user in one vhost.
+package struct PermissionCell: Sendable {
+    package let user: ListedUser
+    package let vhost: String
+
+    package var ref: ObjectRef { .permission(user: user.name, vhost: vhost) }
+    var permission: PermissionInfo? { user.permission(in: vhost) }
+    var topics: [TopicPermissionInfo] { user.topicPermissions(in: vhost) }
+    package var title: String { "\(user.name) in \(vhost)" }
+}
+
+extension PanelContext {
+    /// The columns of the matrix.
+    var matrixVhosts: [String] { pageRequest.vhost.map { [$0] } ?? vhosts }
+
+    /// The vhost of the selected column.
+    var selectedMatrixVhost: String? {
+        let (vhosts, chosen) = (matrixVhosts, self[PermissionsPanel.self].vhost)
+        return vhosts.first { $0 === chosen } ?? vhosts.first
+    }
+
+    /// The cell that a reference names; for a row, its cell in the selected column. Nil if the user is not listed.
+    package func cell(_ ref: ObjectRef?) -> PermissionCell? {
+        guard let id = ref?.id, let user = monitor.user(named: id.name) else { return nil }
+        return (id.vhost.isEmpty ? selectedMatrixVhost : id.vhost).map { PermissionCell(user: user, vhost: $0) }
+    }
+
+}
+
+private let permissionColumns: [Column<ListedUser>] =
+    [.name("USER", 12, "a row for each user, a column for each vhost; ←→ choose the vhost", \.name)] + ListedUser.fields
+
+private func words(_ state: any PanelContext) -> RowDescription? {
+    guard let cell = state.cell(state.list.selection) else { return nil }
+    guard let permission = cell.permission else {
+        let key =
+            state.refusal(of: .setPermission) == nil ? " \(state.keyName(of: .setPermission)) sets a permission." : ""
+        return RowDescription(text: "\(cell.user.name) cannot connect to vhost \(cell.vhost).\(key)", role: .dim)
+    }
+    let topics = cell.topics.isEmpty ? nil : "Keys are limited on \(Figures.some(cell.topics.map(\.exchange)))."
+    return RowDescription(text: "\(cell.title) \(permission.words).", more: topics, role: .dim)
+}
+
+/// A line for each permission and each topic permission.
+private func export(_ rows: [ObjectRow]) -> TableExport {
+    let users = rows.compactMap { $0.item as? ListedUser }
+    let names = users.flatMap(\.permissions).map { [$0.user, $0.vhost, "", $0.configure, $0.write, $0.read] }
+    let keys = users.flatMap(\.topicPermissions).map { [$0.user, $0.vhost, $0.exchange, "", $0.write, $0.read] }
+    return TableExport(
+        name: "permissions", heads: ["user", "vhost", "topic exchange", "configure", "write", "read"],
+        rows: names + keys)
+}

@@ -1,0 +1,62 @@
+import WarrenChanges
+
+extension Action {
+    package static let restartShovel = Action(
+        name: "restart-shovel", defaultKeys: ["r"], label: "restart", description: "stop the shovel and start it again",
+        group: .change, isDangerous: true, needsSelection: true, needs: [.forwarding, .restarting, .restartableShovel],
+        footerRank: 2, naming: .target,
+        run: { state in state.act(on: state.list.target) { [.confirm(.restartShovel($0.id))] } })
+}
+
+extension Precondition {
+    fileprivate static let restartableShovel = Precondition { $0.monitor.shovel($0.list.target)?.restartRefusal }
+}
+
+extension ShovelInfo {
+    fileprivate var restartRefusal: String? {
+        if vhost == nil { return "a static shovel restarts only with its node or its plugin" }
+        return state == nil ? "no node reports this shovel; set its parameter again to start it" : nil
+    }
+}
+
+extension Mutation {
+    /// Restarts a dynamic shovel.
+    package static func restartShovel(_ id: ObjectID) -> Mutation {
+        Mutation(
+            words: Words(verb: "restart", inProgress: "Restarting", noun: "shovel", title: id.name),
+            target: id,
+            readBlastRadius: { endpoint throws(EndpointError) in
+                guard let shovel = try await endpoint.forwarding().shovels().first(where: { $0.ref.id == id }) else {
+                    throw .notFound("shovel '\(id.name)' in vhost '\(id.vhost)'")
+                }
+                if let reason = shovel.restartRefusal { throw .notBegun("the restart", reason: reason) }
+                return .restarting(shovel)
+            },
+            perform: { context throws(EndpointError) in
+                try await context.endpoint(as: (any Forwarding).self).restartShovel(id)
+                return .accepted
+            })
+    }
+}
+
+extension BlastRadius {
+    static func restarting(_ shovel: ShovelInfo) -> BlastRadius {
+        BlastRadius { age in
+            var sentences = [
+                "Its state is \(shovel.stateText) (\(age)).",
+                "It connects again, from \(shovel.source.words) to \(shovel.destination.words).",
+            ]
+            // A shovel that is not connected holds no messages.
+            guard ["running", "flow", "blocked"].contains(shovel.state) else { return sentences }
+            if shovel.source.exchange != nil, shovel.source.queue == nil {
+                sentences.append(
+                    "Its temporary queue is deleted: messages in it, and those published meanwhile, are lost.")
+            } else if shovel.ackMode == "on-confirm" {
+                sentences.append("Messages in flight return to the source; the destination may get them twice.")
+            } else {
+                sentences.append("Messages in flight may be lost: its ack mode is \(shovel.ackMode ?? "unknown").")
+            }
+            return sentences
+        }
+    }
+}

@@ -1,0 +1,70 @@
+/// Every shovel, also one that is defined and does not run.
+package struct ShovelsPanel: ListPanel {
+    package static let title = PanelTitle(tab: "Shovels", summary: "every shovel with its state")
+    package static let needs: [Precondition] = [.forwarding, .seesShovels]
+    package static let polls: Set<Resource> = [.list(.shovels)]
+    package static let actions = PanelActions(both: [.restartShovel])
+
+    package static let listing = Listing(
+        ShovelRows.columns,
+        emptyHint: "A parameter of the component shovel defines one: rabbitmqctl set_parameter shovel NAME '{…}'.",
+        items: { $0.monitor[.shovels].page() }, ref: { $0.ref }, unlisted: { ObjectRef(.shovels, $0) },
+        rows: { shovels, state in shovels.map { ShovelRows.row($0, showsVhost: state.monitor.showsVhost) } })
+
+    package init() {}
+
+    package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
+        state.monitor.shovel(ref).map { ObjectDetail($0) }
+    }
+}
+
+extension PolledList<[ShovelInfo]> {
+    /// Static shovels belong to no vhost, so they are listed with all vhosts only.
+    package static let shovels = Self(
+        "shovels", rowCount: \.count,
+        fetch: { endpoint, vhost throws(EndpointError) in
+            try await endpoint.forwarding().shovels().filter { vhost == nil || $0.vhost === vhost }
+        })
+}
+
+extension Inspecting {
+    /// The endpoint with its shovels and federation links. Throws if the product has none.
+    func forwarding() async throws(EndpointError) -> any Forwarding {
+        let capabilities = try await capabilities()
+        if capabilities.forwardsMessages, let endpoint = self as? any Forwarding { return endpoint }
+        throw .refused("the request", reason: capabilities.noForwarding)
+    }
+}
+
+extension EndpointCapabilities {
+    fileprivate var noForwarding: String { "\(product.name) has no shovels and no federation" }
+}
+
+extension Precondition {
+    static let forwarding = Precondition.feature { endpoint in
+        endpoint.forwardsMessages ? nil : endpoint.noForwarding
+    }
+
+    /// RabbitMQ 4.3 restarts shovels and links for the tag "policymaker".
+    static let restarting = Precondition.endpoint { endpoint, state in
+        endpoint.product == .lavinMQ
+            ? "LavinMQ has no request for a restart; it connects again by itself"
+            : Precondition.tag(.policymaker).refusal(state)
+    }
+
+    fileprivate static let seesShovels = Precondition.endpoint { endpoint, state in
+        Precondition.tag(endpoint.shovelTag).refusal(state)
+    }
+}
+
+extension ShovelInfo {
+    /// Every node runs its own copy of a static shovel, so its identity has the node.
+    package var ref: ObjectRef {
+        let name = vhost == nil ? "\(name) on \(node ?? Figures.notProvided)" : name
+        return ObjectRef(.shovels, ObjectID(vhost: vhost ?? "", name: name))
+    }
+}
+
+extension MonitorState {
+    func shovel(_ ref: ObjectRef?) -> ShovelInfo? { self[.shovels].value?.first { $0.ref == ref } }
+}

@@ -1,0 +1,184 @@
+import WarrenChanges
+
+extension Action {
+    static let addUser = Action(
+        name: "add-user", defaultKeys: ["c"], label: "add", description: "add a user",
+        group: .change, isDangerous: true, needs: [.tag(.administrator)], footerRank: 2,
+        run: { state in [.form(.user(nil, state))] })
+
+    static let editUser = Action(
+        name: "edit-user", defaultKeys: ["e"], label: "edit",
+        description: "change the password, the tags or the limits",
+        group: .change, isDangerous: true, needsSelection: true, needs: [.tag(.administrator)], footerRank: 2,
+        naming: .target,
+        run: { state in
+            state.act(on: state.targetUser) { [.form(.user($0, state), editing: $0.tags)] }
+        })
+
+    static let userPermissions = Action(
+        name: "user-permissions", defaultKeys: ["p"], label: "permissions",
+        description: "show the user's row in the matrix of permissions",
+        group: .view, needsSelection: true, needs: [.tag(.administrator)], footerRank: 3,
+        run: { state in state.act(on: state.targetUser) { [.reveal(.permission(user: $0.name, vhost: ""))] } })
+
+    static let deleteUser = Action(
+        name: "delete-user", defaultKeys: [.control("d")], label: "delete",
+        description: "delete the user with its permissions",
+        group: .change, isDangerous: true, needsSelection: true, needs: [.tag(.administrator)], footerRank: 4,
+        naming: .target,
+        run: { state in
+            state.act(on: state.targetUser) { [.confirm(.deleteUser($0.name, isLogin: $0.name === state.login))] }
+        })
+}
+
+extension PanelContext {
+    fileprivate var targetUser: ListedUser? { list.target.flatMap { monitor.user(named: $0.id.name) } }
+}
+
+/// What a form changes of a user.
+struct UserChange: Hashable, Sendable {
+    enum Password: Hashable, Sendable { case kept, removed, new(String) }
+
+    let name: String
+    let isNew: Bool
+    let password: Password
+    let tags: [String]
+    /// Whether the tags are as the form has shown them. The stored ones then stay: they may have been revoked
+    /// meanwhile.
+    var keepsTags = false
+    let limits: LimitChanges
+
+    /// What the change does to a console that is logged in as this user; empty if that can go on.
+    var lockOut: [String] {
+        var sentences: [String] = []
+        if !tags.contains(EndpointUser.Tag.administrator.rawValue) {
+            sentences.append("It loses the tag administrator: only another administrator can give it back.")
+        }
+        if password == .removed { sentences.append("It loses its password: this console cannot log in any more.") }
+        if case .new = password {
+            sentences.append("This console has the old password: start it again with the new one.")
+        }
+        return sentences
+    }
+
+    /// A broker removes the password of a user that is written without one, so the hash is read and written back.
+    func send(to endpoint: any Configuring) async throws(EndpointError) {
+        let stored = try await endpoint.settings([.user], vhost: nil, name: name).users.first
+        if isNew, stored != nil { throw .notBegun("the change", reason: "user '\(name)' exists already") }
+        if !isNew, stored == nil { throw .notFound("user '\(name)'") }
+        let tags = (keepsTags ? stored?.tags : nil) ?? tags
+        var user = UserInfo(name: name, tags: tags)
+        switch password {
+        case .kept: (user.passwordHash, user.hashingAlgorithm) = (stored?.passwordHash ?? "", stored?.hashingAlgorithm)
+        case .new(let text): user.password = text
+        case .removed: break
+        }
+        // The user comes last: if it is the console's own, the broker may refuse every request afterwards.
+        if !isNew { try await limits.send(to: endpoint, as: Setting.userLimit) }
+        if isNew || password != .kept || tags != stored?.tags { try await endpoint.set([.user(user)]) }
+        if isNew { try await limits.send(to: endpoint, as: Setting.userLimit) }
+    }
+}
+
+extension Mutation {
+    /// Adds or changes a user.
+    static func setUser(_ change: UserChange) -> Mutation {
+        var logged = change.limits.logged
+        logged["tags"] = .array(change.tags.map(JSONValue.string))
+        logged["password"] = change.password == .kept ? "kept" : change.password == .removed ? "none" : "new"
+        return Mutation(
+            words: Words(
+                verb: change.isNew ? "add" : "change", inProgress: change.isNew ? "Adding" : "Changing", noun: "user",
+                title: change.name),
+            target: ObjectID(vhost: "", name: change.name), logged: logged, request: change,
+            readBlastRadius: { _ in BlastRadius { _ in ["This console is logged in as this user."] + change.lockOut } },
+            perform: { context throws(EndpointError) in
+                try await change.send(to: context.endpoint.configuring)
+                return .accepted
+            },
+            evidence: change.isNew ? .user(change.name) : nil,
+            didEnd: { state, result in
+                guard change.isNew, case .success = result else { return [] }
+                let key = state.keyName(of: .userPermissions)
+                return [.appendToStatus("; it has no access yet: press \(key)")]
+            }, creates: .user(change.name))
+    }
+
+    /// Deletes a user. Its name must be typed if the console is logged in with it.
+    static func deleteUser(_ name: String, isLogin: Bool) -> Mutation {
+        var mutation = clear("user", Setting.ID(.user, name: name)) { endpoint throws(EndpointError) in
+            let vhosts = try await ListedUser.read(endpoint, user: name).permissions.map(\.vhost)
+            let connections = try await endpoint.everyConnection(vhost: nil).filter { $0.user === name }
+            let open = connections.count.counting("open connection")
+            let effects = try await SideEffects.read(.close(connections), at: endpoint)
+            return BlastRadius(needsTypedName: isLogin, effects: effects) { age in
+                (isLogin ? ["This console is logged in as this user, and stops working at once."] : []) + [
+                    "It has \(open)\(connections.isEmpty ? "" : ", which the broker closes") (\(age)).",
+                    vhosts.isEmpty
+                        ? "It has no permissions." : "Its permissions in \(Figures.some(vhosts)) are deleted.",
+                    "This cannot be undone.",
+                ]
+            }
+        }
+        mutation.removes = .user(name)
+        return mutation
+    }
+}
+
+extension Form {
+    /// Adds a user, or changes a known one. A change of the console's own login is confirmed if it locks the console
+    /// out.
+    package static func user(_ known: ListedUser?, _ state: any PanelContext) -> Form {
+        let fields = userFields(known, hasLimits: state.monitor.capabilities?.hasUserLimits != false)
+        let taken = state.monitor[.users].value?.map(\.name) ?? []
+        let (title, verb) = known.map { ("Edit user \($0.name)", "Save") } ?? ("Add a user", "Add")
+        guard let known, known.name === state.login else {
+            return Form(title, verb: verb, fields: fields, at: state.now) { fields throws(Problem) in
+                .setUser(try userChange(fields, known, taken: taken))
+            }
+        }
+        let warning = "This console is logged in as \(known.name)."
+        return .leading(title, verb: verb, warning: warning, fields: fields, at: state.now) { fields throws(Problem) in
+            let change = try userChange(fields, known, taken: taken)
+            return { _ in [change.lockOut.isEmpty ? .send(.setUser(change)) : .confirm(.setUser(change))] }
+        }
+    }
+
+    private static func userFields(_ known: ListedUser?, hasLimits: Bool) -> [Field] {
+        let tags = EndpointUser.Tag.allCases.map(\.rawValue) + ["impersonator"]
+        let password = Field.secret(.password)
+        return (known == nil ? [.text(.name)] : []) + [
+            known?.hasPassword == true ? password.hint("empty keeps the password") : password, .secret(.passwordAgain),
+            .flag(.noPassword, known?.hasPassword == false).hint("for a user that logs in with a certificate"),
+            .text(.tags, known?.tags.joined(separator: " ") ?? "").completing(.fixed(tags, areWords: true))
+                .hint("for the management API; an application needs none"),
+        ] + (hasLimits ? LimitChanges.fields(ListedUser.limitNames, known?.limits ?? [:]) : [])
+    }
+
+    private static func userChange(_ fields: [Field], _ known: ListedUser?, taken: [String]) throws(Problem)
+        -> UserChange
+    {
+        let name = known?.name ?? fields[.name].text
+        if known == nil { try check(newName: name, field: .name, of: "user", taken: taken) }
+        let (text, hasNone) = (fields[.password].text, fields[.noPassword].isOn)
+        let password: UserChange.Password
+        if !text.isEmpty {
+            guard text == fields[.passwordAgain].text else {
+                throw Problem(.passwordAgain, "type the same password again")
+            }
+            guard !hasNone else {
+                throw Problem(.noPassword, "a password is typed: switch this off, or remove the password")
+            }
+            password = .new(text)
+        } else if hasNone == (known?.hasPassword == false), known != nil {
+            password = .kept
+        } else {
+            guard hasNone else { throw Problem(.password, "type a password, or switch on \"no password\"") }
+            password = .removed
+        }
+        let tags = tags(fields[.tags].text)
+        return UserChange(
+            name: name, isNew: known == nil, password: password, tags: tags, keepsTags: tags == known?.tags,
+            limits: try LimitChanges(fields, ListedUser.limitNames, of: name, known: known?.limits ?? [:]))
+    }
+}

@@ -1,0 +1,68 @@
+import WarrenChanges
+
+/// Every user, with tags and limits.
+package struct UsersPanel: ListPanel {
+    package static let title = PanelTitle(tab: "Users", summary: "users: passwords, tags and limits")
+    package static let needs: [Precondition] = [.tag(.administrator)]
+    package static let polls: Set<Resource> = [.list(.users), .list(.channels)]
+    package static let isPerVhost = false
+    package static let actions = PanelActions(both: [.editUser, .userPermissions, .deleteUser], list: [.addUser])
+
+    package static let listing = Listing(
+        userColumns + ListedUser.fields, items: { $0.monitor[.users].page() }, ref: { .user($0.name) },
+        unlisted: { _ in nil },
+        rows: { users, state in users.map { row($0, isLogin: $0.name === state.monitor.capabilities?.user?.name) } })
+
+    package init() {}
+
+    package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
+        guard let user = state.monitor.user(named: ref.id.name) else { return nil }
+        var detail = ObjectDetail()
+        detail.add("tags", user.tags.isEmpty ? "none" : user.tags.joined(separator: " "))
+        detail.add("management", user.managementWords)
+        detail.add("password", user.hasPassword ? "set" : "none: no login with a password")
+        if state.monitor.capabilities?.hasUserLimits != false {
+            detail.add(limits: user.limits, named: ListedUser.limitNames)
+        }
+        detail.head("PERMISSIONS \(user.permissions.count)")
+        for permission in user.permissions { detail.add(permission, named: permission.vhost) }
+        if user.permissions.isEmpty {
+            detail.lines.append(
+                .row("No access to any vhost. \(state.keyName(of: .userPermissions)) sets one.", .dim, nil))
+        }
+        return detail
+    }
+
+    package static func relatedObjects(_ ref: ObjectRef, _ state: any PanelContext) -> RelatedObjects {
+        let (channels, name) = (state.monitor.channels, ref.id.name)
+        let scope = [
+            state.pageRequest.vhost.map { " in \($0)" },
+            channels.value.flatMap { $0.isWhole ? nil : " among \($0.items.count.grouped) loaded" },
+        ]
+        let own = RelatedObjects.List(
+            "Channels of \(name)" + scope.compactMap { $0 }.joined(),
+            (channels.value?.items ?? []).filter { $0.user === name }, ChannelRows.columns,
+            empty: channels.absence
+                ?? (state.monitor.areStatisticsOff ? "Unknown: statistics are off." : "None is open."))
+        return RelatedObjects(lists: [own])
+    }
+}
+
+private let userColumns: [Column<ListedUser>] = [
+    .name("USER", 12, "the user's name", \.name),
+    .text("TAGS", 22, 0, "what it may do in the management API; AMQP needs no tag") { $0.tags.joined(separator: " ") },
+    .text("PASSWORD", 8, 2, "whether it can log in with a password") { $0.hasPassword ? "yes" : "none" }
+        .styled(.dim) { !$0.hasPassword },
+    .text("VHOSTS", 18, 1, "the vhosts that it may connect to") {
+        $0.permissions.isEmpty ? "no access" : $0.permissions.map(\.vhost).joined(separator: " ")
+    }.wider((120, 44), (160, 80)).styled(.warning, if: \.permissions.isEmpty),
+    .limit("MAX-CONN", 8, 3, "its limit of connections") { $0.limits[LimitInfo.connections] },
+    .limit("MAX-CHAN", 8, 4, "its limit of channels, in all its connections") { $0.limits[LimitInfo.channels] },
+]
+
+private func row(_ user: ListedUser, isLogin: Bool) -> Row<ListedUser> {
+    let vhosts = user.permissions.map(\.vhost)
+    let access = vhosts.isEmpty ? "has no permission in any vhost" : "may connect to \(Figures.some(vhosts))"
+    let words = "\(user.name)\(isLogin ? " (this console's login)" : "") \(access), and \(user.managementWords)."
+    return Row(.user(user.name), user, words: words, role: vhosts.isEmpty && user.tags.isEmpty ? .warning : .dim)
+}

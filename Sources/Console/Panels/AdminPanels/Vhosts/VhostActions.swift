@@ -1,0 +1,155 @@
+import WarrenChanges
+
+extension Action {
+    static let addVhost = Action(
+        name: "add-vhost", defaultKeys: ["c"], label: "add", description: "add a virtual host",
+        group: .change, isDangerous: true, needs: [.tag(.administrator)], footerRank: 2,
+        run: { state in [.form(.vhost(nil, state))] })
+
+    static let editVhost = Action(
+        name: "edit-vhost", defaultKeys: ["e"], label: "edit",
+        description: "change the description, the tags, the default queue type or the limits",
+        group: .change, isDangerous: true, needsSelection: true, needs: [.tag(.administrator)], footerRank: 2,
+        naming: .target,
+        run: { state in
+            state.act(on: state.targetVhost) { [.form(.vhost($0, state), editing: [$0.info.description ?? ""])] }
+        })
+
+    static let deleteVhost = Action(
+        name: "delete-vhost", defaultKeys: [.control("d")], label: "delete",
+        description: "delete the virtual host with its queues and messages",
+        group: .change, isDangerous: true, needsSelection: true, needs: [.tag(.administrator), .notProtected],
+        footerRank: 4,
+        naming: .target,
+        run: { state in state.act(on: state.targetVhost) { [.confirm(.deleteVhost($0.info.name))] } })
+}
+
+extension Precondition {
+    fileprivate static let notProtected = Precondition { $0.targetVhost?.info.protection }
+}
+
+extension VhostInfo {
+    /// Why the broker would refuse to delete it; nil if it would not.
+    fileprivate var protection: String? {
+        isProtected == true
+            ? "the vhost is protected from deletion; rabbitmqctl disable_vhost_deletion_protection ends that" : nil
+    }
+}
+
+extension PanelContext {
+    fileprivate var targetVhost: ListedVhost? { list.target.flatMap { monitor.vhost(named: $0.id.name) } }
+}
+
+extension Mutation {
+    /// Adds or changes a vhost. Without `metadata` only its limits change.
+    static func setVhost(_ name: String, _ metadata: VhostMetadata?, _ limits: LimitChanges, isNew: Bool) -> Mutation {
+        var logged = limits.logged
+        logged["description"] = metadata.map { .string($0.description) }
+        logged["tags"] = metadata.map { .array($0.tags.map(JSONValue.string)) }
+        logged["default_queue_type"] = metadata?.defaultQueueType.map(JSONValue.string)
+        return Mutation(
+            words: Words(
+                verb: isNew ? "add" : "change", inProgress: isNew ? "Adding" : "Changing", noun: "vhost", title: name),
+            target: ObjectID(vhost: "", name: name), logged: logged,
+            perform: { context throws(EndpointError) in
+                let endpoint = try context.endpoint.configuring
+                // The same request declares a vhost and changes one, and the list on the screen may be old.
+                let exists = try await endpoint.vhosts().contains { $0.name === name }
+                if isNew, exists { throw .notBegun("the change", reason: "vhost '\(name)' exists already") }
+                if !isNew, !exists { throw .notFound("vhost '\(name)'") }
+                if let metadata { try await endpoint.set([.vhost(metadata)]) }
+                try await limits.send(to: endpoint, as: Setting.vhostLimit)
+                return .accepted
+            }, evidence: isNew ? .vhost(name) : nil, creates: .vhost(name))
+    }
+
+    /// Deletes a vhost, after its name was typed.
+    static func deleteVhost(_ name: String) -> Mutation {
+        Mutation(
+            words: Words(verb: "delete", inProgress: "Deleting", noun: "vhost", title: name),
+            target: ObjectID(vhost: "", name: name),
+            readBlastRadius: { endpoint throws(EndpointError) in try await .deleting(vhost: name, endpoint) },
+            perform: { context throws(EndpointError) in
+                try await context.endpoint.deleteVhost(name: name)
+                return .accepted
+            },
+            evidence: .targetIsGone, removes: .vhost(name))
+    }
+}
+
+extension BlastRadius {
+    /// The definitions are counted, because they are there also for a vhost in which the user has no permission.
+    fileprivate static func deleting(vhost name: String, _ endpoint: any Inspecting) async throws(EndpointError)
+        -> BlastRadius
+    {
+        guard let vhost = try await ListedVhost.read(endpoint).first(where: { $0.info.name === name }) else {
+            throw .notFound("vhost '\(name)'")
+        }
+        if let reason = vhost.info.protection { throw .notBegun("the deletion", reason: reason) }
+        let definitions = try await endpoint.configuring.definitions(vhost: name)
+        let connections = try await endpoint.connections(ListRequest(vhost: name)).filteredCount
+        // Definitions lack exclusive queues.
+        let queues =
+            vhost.info.isClosed ? definitions.queues?.count ?? 0 : try await endpoint.everyQueue(vhost: name).count
+        let exchanges = (definitions.exchanges ?? []).count { !$0.isReserved }
+        let settings = (definitions.policies?.count ?? 0) + (definitions.parameters?.count ?? 0)
+        let users = (vhost.permissions ?? []).map(\.user)
+        let messages = vhost.info.messages ?? (queues == 0 ? 0 : nil)
+        return BlastRadius(lostMessages: messages, needsTypedName: true) { age in
+            [
+                "\(queues.counting("queue")) with \(messages.map(Figures.messages) ?? "an unknown number of messages") "
+                    + "will be deleted (\(age)).",
+                "\(connections.counting("connection")) will be closed.",
+                "Also deleted: \(exchanges.counting("exchange")), its policies, limits and parameters (\(settings))"
+                    + (users.isEmpty ? "." : ", and the permissions of \(Figures.some(users))."),
+                "This cannot be undone.",
+            ]
+        }
+    }
+}
+
+extension Form {
+    private static let brokersDefault = "broker's default"
+
+    /// Adds a vhost, or changes a known one. It has only the fields that the broker can change.
+    package static func vhost(_ known: ListedVhost?, _ state: any PanelContext) -> Form {
+        let broker = state.monitor.capabilities
+        let taken = state.monitor[.listedVhosts].value?.map(\.info.name) ?? []
+        let describes = known == nil || broker?.changesVhostDescriptions != false
+        var fields: [Field] = known == nil ? [.text(.name)] : []
+        if describes {
+            fields.append(.text(.description, known?.info.description ?? ""))
+            fields.append(
+                .text(.tags, known?.info.tags?.joined(separator: " ") ?? "").hint("words with spaces between them"))
+        }
+        if let broker, broker.hasDefaultQueueType {
+            // A type that is set cannot be removed over HTTP, only replaced.
+            let type = known?.info.defaultQueueType
+            let types = broker.queueTypes.map(\.rawValue)
+            let others = types.contains(type ?? "") ? [] : [type ?? brokersDefault]
+            fields.append(
+                .choice(.queueType, others + types, type)
+                    .hint("for queues that are declared without a type from now on"))
+        }
+        return Form(
+            known.map { "Edit vhost \($0.info.name)" } ?? "Add a vhost", verb: known == nil ? "Add" : "Save",
+            warning: describes ? nil : "\(broker?.productTitle ?? "") cannot change a description or tags.",
+            fields: fields + LimitChanges.fields(ListedVhost.limitNames, known?.limits ?? [:]), at: state.now
+        ) { fields throws(Problem) in
+            let name = known?.info.name ?? fields[.name].text
+            if known == nil { try check(newName: name, field: .name, of: "vhost", taken: taken) }
+            let metadata = VhostMetadata(
+                name: name, description: fields[.description].text, tags: tags(fields[.tags].text),
+                defaultQueueType: ["", brokersDefault].contains(fields[.queueType].text) ? nil : fields[.queueType].text
+            )
+            let limits = try LimitChanges(fields, ListedVhost.limitNames, of: name, known: known?.limits ?? [:])
+            // What the user has not changed is not written: another administrator may have changed it meanwhile.
+            let shown = known.map {
+                VhostMetadata(
+                    name: name, description: $0.info.description ?? "", tags: $0.info.tags ?? [],
+                    defaultQueueType: $0.info.defaultQueueType)
+            }
+            return .setVhost(name, describes && metadata != shown ? metadata : nil, limits, isNew: known == nil)
+        }
+    }
+}

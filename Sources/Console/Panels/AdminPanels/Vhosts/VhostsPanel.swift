@@ -1,0 +1,109 @@
+import WarrenChanges
+
+/// Every vhost, with its limits and its default queue type.
+package struct VhostsPanel: ListPanel {
+    package static let title = PanelTitle(tab: "Vhosts", summary: "virtual hosts: limits and default queue type")
+    package static let polls: Set<Resource> = [.list(.listedVhosts)]
+    package static let isPerVhost = false
+    package static let actions = PanelActions(both: [.editVhost, .deleteVhost], list: [.addVhost])
+
+    package static let listing = Listing(
+        vhostColumns, items: { $0.monitor[.listedVhosts].page() }, ref: { .vhost($0.info.name) },
+        unlisted: { _ in nil },
+        rows: { vhosts, _ in vhosts.map(row) })
+
+    package init() {}
+
+    package static func relatedObjects(_ ref: ObjectRef, _ state: any PanelContext) -> RelatedObjects {
+        .queues("Queues in \(ref.id.name)", state) { $0.vhost === ref.id.name }
+    }
+
+    package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
+        guard let vhost = state.monitor.vhost(named: ref.id.name) else { return nil }
+        var detail = ObjectDetail()
+        detail.needsWholeWidth = true
+        detail.add("description", vhost.info.description)
+        detail.add("tags", vhost.info.tags.map { $0.isEmpty ? "none" : $0.joined(separator: " ") })
+        detail.add("default queue type", vhost.info.defaultQueueType)
+        detail.add(limits: vhost.limits, named: ListedVhost.limitNames)
+        detail.add("tracing", flag: vhost.info.tracing)
+        detail.add("ready", vhost.info.messagesReady.map(\.grouped))
+        detail.add("unacknowledged", vhost.info.messagesUnacknowledged.map(\.grouped))
+        if let permissions = vhost.permissions {
+            detail.head("PERMISSIONS \(permissions.count)")
+            for permission in permissions { detail.add(permission, named: permission.user) }
+        }
+        detail.add(vhost.info.messageStats)
+        return detail
+    }
+}
+
+/// A vhost with its limits and the permissions in it.
+package struct ListedVhost: Hashable, Sendable, Encodable {
+    static let limitNames = [LimitInfo.connections, LimitInfo.queues]
+
+    package var info: VhostInfo
+    var limits: [String: Int] = [:]
+    /// Nil if the user may not see them.
+    package var permissions: [PermissionInfo]?
+
+    package static func read(_ endpoint: any Inspecting) async throws(EndpointError) -> [ListedVhost] {
+        let seesUsers = try await endpoint.capabilities().user?.has(.administrator) != false
+        let settings = try await endpoint.configuring.settings(
+            seesUsers ? [.vhostLimit, .permission] : [.vhostLimit], vhost: nil, name: nil)
+        let limits = Dictionary(settings.vhostLimits.byOwner.map { ($0.owner.exact, $0.limits) }) { $1 }
+        let permissions = Dictionary(grouping: settings.permissions, by: \.vhost.exact)
+        return try await endpoint.vhosts().map { info in
+            ListedVhost(
+                info: info, limits: limits[info.name.exact] ?? [:],
+                permissions: seesUsers ? permissions[info.name.exact] ?? [] : nil)
+        }
+    }
+
+    private enum CodingKeys: CodingKey { case limits, permissions }
+
+    package func encode(to encoder: any Encoder) throws {
+        try info.encode(to: encoder)
+        var container = encoder.container(keyedBy: CodingKeys.self)
+        try container.encode(limits, forKey: .limits)
+        try container.encodeIfPresent(permissions, forKey: .permissions)
+    }
+}
+
+extension PolledList<[ListedVhost]> {
+    static let listedVhosts = Self(
+        "vhosts with limits", rowCount: \.count,
+        fetch: { endpoint, _ throws(EndpointError) in try await ListedVhost.read(endpoint) })
+}
+
+extension MonitorState {
+    package func vhost(named name: String) -> ListedVhost? {
+        self[.listedVhosts].value?.first { $0.info.name === name }
+    }
+}
+
+private let vhostColumns: [Column<ListedVhost>] = [
+    .name("VHOST", 12, "the vhost's name", \.info.name).field("name", "the vhost's full name"),
+    .text("TYPE", 7, 2, "the type of queues that are declared without one", \.info.defaultQueueType)
+        .field("type", "its default queue type"),
+    .count("READY", 5, 0, "messages that wait for a consumer", \.info.messagesReady).field("ready"),
+    .count("UNACK", 5, 4, "deliveries that are not acknowledged yet", \.info.messagesUnacknowledged),
+    .count("USERS", 5, 3, "users with a permission in it", \.permissions?.count)
+        .field("users", "the number of users with a permission in it"),
+    .limit("MAX-CONN", 8, 1, "its limit of connections") { $0.limits[LimitInfo.connections] },
+    .limit("MAX-QUEUES", 10, 1, "its limit of queues") { $0.limits[LimitInfo.queues] },
+    .text("TAGS", 16, 6, "words for people and scripts") { ($0.info.tags ?? []).joined(separator: " ") }.styled(.dim),
+    .text("DESCRIPTION", 16, 5, "a text for people") { $0.info.description ?? "" }.wider((120, 32), (160, 64))
+        .styled(.dim),
+]
+
+private func row(_ vhost: ListedVhost) -> Row<ListedVhost> {
+    let isClosed = vhost.limits[LimitInfo.connections] == 0
+    let users = vhost.permissions.map { $0.isEmpty ? "no user" : Figures.some($0.map(\.user)) }
+    let access = isClosed ? "Its limit refuses every connection. " : users.map { "Open to \($0). " }
+    let type = vhost.info.defaultQueueType ?? "classic"
+    return Row(
+        .vhost(vhost.info.name), vhost,
+        words: "\(access ?? "")A durable queue that is declared without a type is \(type).",
+        role: isClosed || vhost.permissions?.isEmpty == true ? .warning : .dim)
+}

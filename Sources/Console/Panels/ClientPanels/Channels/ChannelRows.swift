@@ -1,0 +1,136 @@
+/// Channels as rows of a list.
+package enum ChannelRows {
+    package static let columns: [Column<ChannelInfo>] = [
+        .field("name", "the channel's full name", text: \.name).searched,
+        .name("CHANNEL", 21, "the client's name, else its product and address; and the channel's number", \.title),
+        .text("USER", 9, 5, "the user of its connection", \.user).field("user", "the connected user"),
+        .text("MD", 2, 1, "C confirms, T transactions, F slowed down", mode).spelled {
+            [
+                $0.confirm == true ? "confirms" : nil, $0.transactional == true ? "transactions" : nil,
+                $0.state == "flow" ? "slowed" : nil,
+            ]
+        },
+        .number("PREF", 5, 2, "prefetch of each consumer; ∞ no limit; * shared by all consumers of the channel") {
+            prefetch($0).number
+        }.written { prefetch($0).text },
+        .count("UNACK", 6, 0, "deliveries not acknowledged", \.messagesUnacknowledged).field("unacked"),
+        .count("UNCONF", 6, 0, "publishes not confirmed yet", \.messagesUnconfirmed)
+            .field("unconfirmed", "publishes not confirmed")
+            .written { $0.confirm == false ? "-" : Figures.count($0.messagesUnconfirmed) },
+        .number("PUB/s", 6, 1, "messages published per second", \.messageStats?.publish?.rate).field("publish"),
+        .number("CNF/s", 6, 3, "publisher confirms per second", \.messageStats?.confirm?.rate)
+            .field("confirmed", "publishes confirmed per second")
+            .written { $0.confirm == false ? "-" : Figures.rate($0.messageStats?.confirm?.rate) },
+        .number("DLV/s", 6, 6, "deliveries per second", \.messageStats?.deliverGet?.rate)
+            .field("deliver", "messages delivered per second"),
+        .number("ACK/s", 6, 4, "acknowledgements per second", \.messageStats?.ack?.rate).field("ack"),
+        .number("UNRTE/s", 7, 6, "published messages per second that reach no queue", \.unroutableRate)
+            .field("unroutable"),
+        .count("CONS", 4, 7, "consumers", \.consumerCount).field("consumers", "consumers on it"),
+        .text("ADDRESS", 21, 8, "the client's address and port", \.connectionDetails?.address),
+        .text("STATE", 8, 8, "the channel's state: running, idle, flow …", \.state)
+            .field("state", "running, idle, flow …"),
+        .text("VHOST", 8, 9, "the vhost of its connection", \.vhost).field("vhost", "the vhost it is in"),
+        .text("NODE", 16, 10, "the node it is connected to", \.node).field("node"),
+        .field("prefetch", "deliveries each consumer may hold", count: \.prefetchCount),
+        .field("uncommitted", "publishes of an open transaction", count: \.messagesUncommitted),
+        .field("confirms", "whether its publishes are confirmed", flag: \.confirm),
+        .field("tx", "whether it is transactional", flag: \.transactional),
+    ]
+
+    package static func row(_ channel: ChannelInfo) -> Row<ChannelInfo> {
+        Row(.channel(channel.name), channel, words: "\(channel.title): \(words(channel))")
+    }
+
+    package static func mode(_ channel: ChannelInfo) -> String {
+        var mode = ""
+        if channel.confirm == true { mode += "C" }
+        if channel.transactional == true { mode += "T" }
+        if channel.state == "flow" { mode += "F" }
+        return mode.isEmpty ? "-" : mode
+    }
+
+    private static func prefetch(_ channel: ChannelInfo) -> (text: String, number: Double?) {
+        if let all = channel.globalPrefetchCount, all > 0 { return ("\(Figures.count(all))*", Double(all)) }
+        guard let each = channel.prefetchCount else { return (Figures.notProvided, nil) }
+        return each == 0 ? ("∞", .infinity) : (Figures.count(each), Double(each))
+    }
+
+    private static func words(_ channel: ChannelInfo) -> String {
+        if let rate = channel.refusedRate {
+            return "about \(Figures.rate(rate))/s of its publishes are refused: a queue is full or down."
+        }
+        if let rate = channel.unroutableRate, rate > 0 {
+            let isReturned = (channel.messageStats?.dropUnroutable?.rate ?? 0) == 0
+            return "publishes \(Figures.rate(rate))/s that reach no queue and are "
+                + (isReturned ? "returned to it." : "dropped.")
+        }
+        let publishes = channel.messageStats?.publish?.rate ?? 0
+        if publishes > 0, channel.confirm == false, channel.transactional != true {
+            return
+                "publishes \(Figures.rate(publishes))/s without confirms: the publisher will not notice lost messages."
+        }
+        if channel.transactional == true {
+            let open = Figures.count(channel.messagesUncommitted)
+            return
+                "in transactions, \(open) publishes and \(Figures.count(channel.acksUncommitted)) acks not committed."
+        }
+        guard let consumers = channel.consumerCount else { return "the broker gives no statistics of it." }
+        return consumers == 0
+            ? "no consumer." : consumers == 1 ? "1 consumer." : "\(consumers.grouped) consumers."
+    }
+}
+
+extension MessageStats {
+    /// Messages per second that are dropped or returned because they reach no queue; nil if neither is counted.
+    var unroutableRate: Double? {
+        let rates = [dropUnroutable?.rate, returnUnroutable?.rate].compactMap { $0 }
+        return rates.isEmpty ? nil : rates.reduce(0, +)
+    }
+}
+
+extension ChannelInfo {
+    var unroutableRate: Double? { messageStats?.unroutableRate }
+
+    /// Publishes per second that get a nack; nil if there are none to speak of. No broker counts nacks: they are the
+    /// publishes that are neither confirmed nor waiting, by the counters and by the rates.
+    ///
+    /// RabbitMQ 4.3.6 can count a publish that is neither confirmed nor waiting yet. So the counters may lack the
+    /// publishes of one second, and always one.
+    package var refusedRate: Double? {
+        guard confirm == true, let publish = messageStats?.publish, let confirms = messageStats?.confirm,
+            let (published, confirmed) = both(publish.rate, confirms.rate),
+            let waiting = messagesUnconfirmed.map(Double.init),
+            Double(publish.value) - Double(confirms.value) > waiting + max(1, published),
+            published - confirmed - waiting > published / 10
+        else { return nil }
+        return published - confirmed
+    }
+}
+
+extension ObjectDetail {
+    init(_ channel: ChannelInfo) {
+        self.init()
+        title = channel.title
+        if let connection = channel.connectionName {
+            let client = channel.connectionDetails?.clientTitle ?? connection
+            lines.append(.row("connection \(client)", .text, Link(opens: .connection(connection))))
+        }
+        add("name", channel.name)
+        add("state", channel.state)
+        add("user", channel.user)
+        add("vhost", channel.vhost)
+        add("node", channel.node)
+        add("confirms", flag: channel.confirm)
+        add("transactions", flag: channel.transactional)
+        add("prefetch", channel.prefetchCount.map { $0 == 0 ? "no limit" : "\($0) for each consumer" })
+        add("shared prefetch", channel.globalPrefetchCount.map { $0 == 0 ? "no limit" : "\($0)" })
+        add("unacknowledged", channel.messagesUnacknowledged.map(\.grouped))
+        add("unconfirmed", channel.messagesUnconfirmed.map(\.grouped))
+        add("publishes to commit", channel.messagesUncommitted.map(\.grouped))
+        add("acks to commit", channel.acksUncommitted.map(\.grouped))
+        if let since = channel.idleSince { add("idle since", since) }
+        add(channel.messageStats)
+        add(consumers: channel.consumerDetails)
+    }
+}

@@ -1,0 +1,74 @@
+/// Every channel.
+package struct ChannelsPanel: ListPanel {
+    package static let title = PanelTitle(tab: "Channels", key: "5", summary: "every channel")
+    package static let polls: Set<Resource> = [.list(.channels)]
+    package static let actions = PanelActions(both: [.closeConnection])
+
+    package static let listing = Listing(
+        ChannelRows.columns, items: { $0.monitor.channels }, ref: { .channel($0.name) },
+        unlisted: { .channel($0.name) },
+        rows: { channels, state in channels.map { ChannelRows.row($0).explained(by: state.problems.of($0)) } })
+
+    package init() {}
+
+    package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
+        guard let listed = state.monitor.channels.value?.items.first(where: { $0.name == ref.id.name }) else {
+            return nil
+        }
+        // Only the channel by itself has its consumers.
+        guard let channel = state.monitor.detail.value?.channel, channel.name == listed.name else {
+            return ObjectDetail(listed)
+        }
+        return ObjectDetail(channel)
+    }
+
+    package static func request(_ ref: ObjectRef, _ state: any PanelContext) -> DetailTarget? { .channel(ref.id.name) }
+
+    package static func charts(_ ref: ObjectRef, _ monitor: MonitorState) -> [TimeChart] {
+        let points = monitor.history.object(.channel(ref.id.name))
+        return [
+            TimeChart(
+                subject: .channel(ref.id.name),
+                [
+                    TimeChart.Series("Published", .publish, points, at: \.time, \.incoming),
+                    TimeChart.Series("Confirmed", .confirm, points, at: \.time, \.confirmed),
+                ]),
+            TimeChart(
+                [
+                    TimeChart.Series("Delivered", .deliver, points, at: \.time, \.outgoing),
+                    TimeChart.Series("Acked", .ack, points, at: \.time, \.acknowledged),
+                ]),
+            TimeChart(
+                [
+                    TimeChart.Series("Unacked", .unacked, points, at: \.time, \.level, .count)
+                ]),
+        ]
+    }
+
+    package static func clients(_ state: any PanelContext) -> [Client] { clients(of: state.list.target, state.monitor) }
+
+    /// The client of a channel; none if its connection is unknown.
+    package static func clients(of ref: ObjectRef?, _ monitor: MonitorState) -> [Client] {
+        guard let name = ref?.id.name else { return [] }
+        let channel = monitor.channels.value?.items.first { $0.name == name } ?? ChannelInfo(name: name)
+        guard let connection = channel.connectionName else { return [] }
+        let title = channel.connectionDetails?.clientTitle ?? connection
+        return [Client(connection: connection, name: title, vhost: channel.vhost ?? "", user: channel.user)]
+    }
+}
+
+extension ShownProblems {
+    /// Those problems of its connection in which a channel takes part.
+    package func of(_ channel: ChannelInfo) -> [Problem] {
+        (channel.connectionName.map { self[.connection($0)] } ?? []).filter { problem in
+            switch problem.kind {
+            case .unroutable:
+                channel.messageStats?.dropUnroutable?.value ?? 0 > 0
+                    || channel.messageStats?.returnUnroutable?.value ?? 0 > 0
+            case .unconfirmed: channel.messagesUnconfirmed ?? 0 > 0
+            case .silentPublisher: channel.messageStats?.publish?.value ?? 0 > 0
+            default: channel.messagesUnacknowledged ?? 0 > 0
+            }
+        }
+    }
+}

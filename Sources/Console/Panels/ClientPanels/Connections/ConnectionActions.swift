@@ -1,0 +1,78 @@
+import WarrenChanges
+
+extension Client {
+    init?(_ details: ChannelDetails) {
+        guard let name = details.connectionName else { return nil }
+        self.init(connection: name, name: details.clientTitle ?? name, vhost: "", user: details.user)
+    }
+}
+
+extension Action {
+    /// Every panel that declares ``Panel/clients(_:)`` can offer it.
+    package static let closeConnection = Action(
+        name: "close-connection", defaultKeys: ["x"], label: "close",
+        description: "close the client's connection",
+        group: .change, isDangerous: true, needsSelection: true, needs: [.closableConnection], footerRank: 2,
+        naming: .target,
+        run: { state in
+            let clients = state.panelType.clients(state)
+            let changes = clients.map { Mutation.closeConnection($0.connection, of: $0.name, reason: "closed by hand") }
+            guard changes.count > 1 else { return state.act(on: changes.first) { [.confirm($0)] } }
+            var all = BulkDialog.Variant(mutations: changes) { _ in
+                ["Their unacknowledged deliveries are requeued. Most clients reconnect."]
+            }
+            all.read = { endpoint throws(EndpointError) in
+                let open = try await endpoint.everyConnection(vhost: nil).filter {
+                    clients.map(\.connection).contains($0.name)
+                }
+                return BlastRadius(effects: try await .read(.close(open), at: endpoint)) { _ in [] }
+            }
+            var question = BulkDialog(
+                "Close \(changes.count.counting("connection"))?", button: "Close", all, at: state.now)
+            question.objects = clients.map { "\($0.name) (user \($0.user ?? Figures.notProvided))" }
+            return [.confirmAll(question)]
+        })
+}
+
+extension Precondition {
+    fileprivate static let closableConnection = Precondition.endpoint { endpoint, state in
+        guard let user = endpoint.user, !user.has(.administrator),
+            let owner = state.panelType.clients(state).compactMap(\.user).first(where: { $0 !== user.name })
+        else { return nil }
+        return "the connection belongs to \(owner); \(user.name) needs the tag administrator to close it"
+    }
+}
+
+extension Mutation {
+    package static func closeConnection(_ name: String, of client: String? = nil, reason: String) -> Mutation {
+        Mutation(
+            words: Words(verb: "close", inProgress: "Closing", noun: "connection", title: client ?? name),
+            target: ObjectID(vhost: "", name: name),
+            logged: ["reason": .string(reason)],
+            readBlastRadius: { endpoint throws(EndpointError) in
+                let page = try await endpoint.connections(ListRequest(nameFilter: name))
+                guard let connection = page.items.first(where: { $0.name == name }) else {
+                    throw .notFound("connection '\(name)'")
+                }
+                return .closing(connection, effects: try await .read(.close([connection]), at: endpoint))
+            },
+            perform: { context throws(EndpointError) in
+                try await context.endpoint.closeConnection(name: name, reason: reason)
+                return .accepted
+            }, evidence: .targetIsGone)
+    }
+}
+
+extension BlastRadius {
+    static func closing(_ connection: ConnectionInfo, effects: SideEffects = SideEffects.empty) -> BlastRadius {
+        let channels = connection.channels.map { $0.counting("channel") }
+        // Several connections may have one name.
+        let address = connection.address.flatMap { connection.title.contains($0) ? nil : " at " + $0 } ?? ""
+        return BlastRadius(effects: effects) { age in
+            [
+                "\(connection.title)\(address) (user \(connection.user ?? "–")) loses \(channels ?? "its channels") (\(age)).",
+                "Its unacknowledged deliveries are requeued. Most clients reconnect.",
+            ]
+        }
+    }
+}

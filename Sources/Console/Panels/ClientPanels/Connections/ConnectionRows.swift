@@ -1,0 +1,106 @@
+/// Client connections as rows of a list.
+enum ConnectionRows {
+    static let columns: [Column<ConnectionInfo>] = [
+        .field("name", "the connection's full name", text: \.name).searched,
+        .field("client", "the name its client gave it", text: \.client.given),
+        .name("CONNECTION", 21, "the client's name, else its product and address", \.title),
+        .text("USER", 10, 2, "the user it authenticated as", \.user).field("user", "the connected user"),
+        .text("STATE", 8, 0, "running, flow (slowed down), blocked (memory or disk alarm), closing …", \.state)
+            .field("state", "running, flow, blocked, closing …").styled(.warning, if: isHeld),
+        .count("CHAN", 4, 1, "open channels", \.channels).field("channels", "channels open"),
+        .number("FROM/s", 7, 3, "bytes received from the client per second", \.received?.rate)
+            .field("received", "bytes received per second").written { Figures.octets($0.received?.rate) },
+        .number("TO/s", 7, 4, "bytes sent to the client per second", \.sent?.rate)
+            .field("sent", "bytes sent per second").written { Figures.octets($0.sent?.rate) },
+        .text("ADDRESS", 21, 6, "the client's address and port", \.address),
+        .text("VHOST", 8, 5, "the vhost it opened", \.vhost).field("vhost", "the vhost it is in"),
+        .text("PROTOCOL", 11, 7, "its protocol", \.protocol).field("protocol", "such as \"AMQP 0-9-1\""),
+        .text("TLS", 3, 8, "whether it is encrypted") { $0.ssl.map { $0 ? "yes" : "no" } },
+        .text("LIBRARY", 18, 7, "the library the client says it uses", library),
+        .text("NODE", 16, 9, "the node it is connected to", \.node).field("node"),
+        .field("host", "the client's address", text: \.peerHost),
+        .field("port", "the client's port", count: \.peerPort),
+        .field("pending", "bytes waiting to be sent", count: \.sendPending),
+        .field("tls", "whether it is encrypted", flag: \.ssl),
+    ]
+
+    static func row(_ connection: ConnectionInfo) -> Row<ConnectionInfo> {
+        Row(
+            .connection(connection.name), connection, words: "\(connection.title): \(words(connection))",
+            role: connection.state == "blocked" ? .warning : .dim)
+    }
+
+    private static func isHeld(_ connection: ConnectionInfo) -> Bool {
+        ["blocked", "blocking", "flow"].contains(connection.state)
+    }
+
+    private static func library(_ connection: ConnectionInfo) -> String? {
+        let product = connection.clientProperties["product"]?.stringValue
+        let version = connection.clientProperties["version"]?.stringValue
+        return product.map { [$0, version].compactMap { $0 }.joined(separator: " ") }
+    }
+
+    private static func words(_ connection: ConnectionInfo) -> String {
+        switch connection.state {
+        case "blocked": "blocked by a memory or disk alarm."
+        case "blocking": "will be blocked when it publishes: there is a memory or disk alarm."
+        case "flow": "slowed down: it publishes faster than the broker can handle."
+        case "closing", "closed": "is being closed."
+        case "running" where connection.isMQTT:
+            "an MQTT client of user \(connection.user ?? Figures.notProvided). Its messages are in no rate."
+        case nil: "user \(connection.user ?? Figures.notProvided); the broker does not tell its state."
+        case "running": "\(count(connection.channels)), user \(connection.user ?? Figures.notProvided)."
+        case let state?: "state \(state)."
+        }
+    }
+
+    private static func count(_ channels: Int?) -> String {
+        switch channels {
+        case nil: "channels not provided"
+        case 1: "1 channel"
+        case let count?: "\(count.grouped) channels"
+        }
+    }
+}
+
+extension ObjectDetail {
+    init(_ connection: ConnectionInfo, _ channels: [ChannelInfo]) {
+        self.init()
+        title = connection.title
+        add("name", connection.name)
+        add("client name", connection.client.given ?? "none")
+        add("state", connection.state)
+        add("user", connection.user)
+        add("vhost", connection.vhost)
+        add("node", connection.node)
+        add("protocol", connection.protocol)
+        add("authentication", connection.authMechanism)
+        add("encrypted", flag: connection.ssl)
+        add("channels", connection.channels.map { "\($0.grouped) of \(connection.channelMax ?? 0)" })
+        add("largest frame", connection.frameMax.map(Figures.bytes))
+        add("heartbeat", connection.timeout.map { $0 == 0 ? "none" : "\($0) s" })
+        add("received", octets(connection.received))
+        add("sent", octets(connection.sent))
+        add("sends waiting", connection.sendPending.map(\.grouped))
+        let own = channels.filter { $0.connectionName == connection.name }
+        if !own.isEmpty {
+            head("CHANNELS")
+            for channel in own {
+                let mode = ChannelRows.mode(channel)
+                let unacked = Figures.count(channel.messagesUnacknowledged)
+                lines.append(
+                    .row(
+                        "(\(channel.number ?? 0))  \(mode)  unacked \(unacked)  prefetch \(channel.prefetchCount ?? 0)",
+                        .text, Link(opens: .channel(channel.name))))
+            }
+        }
+        var properties = connection.clientProperties
+        let capabilities = properties.removeValue(forKey: "capabilities")
+        add(arguments: properties, "CLIENT PROPERTIES")
+        if case .object(let fields)? = capabilities { add(arguments: fields, "CLIENT CAPABILITIES") }
+    }
+
+    private func octets(_ measured: Measured?) -> String? {
+        measured.map { "\(Figures.bytes($0.value))  \(Figures.octets($0.rate))/s" }
+    }
+}

@@ -1,0 +1,47 @@
+/// Every client connection.
+package struct ConnectionsPanel: ListPanel {
+    package static let title = PanelTitle(tab: "Connections", key: "4", summary: "every client connection")
+    package static let polls: Set<Resource> = [.list(.connections), .list(.channels)]
+    package static let actions = PanelActions(both: [.closeConnection])
+
+    package static let listing = Listing(
+        ConnectionRows.columns, items: { $0.monitor.connections }, ref: { .connection($0.name) },
+        unlisted: { .connection($0.name) }, rows: { connections, _ in connections.map(ConnectionRows.row) })
+
+    package init() {}
+
+    package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
+        let connection = state.monitor.connections.value?.items.first { $0.name == ref.id.name }
+        var detail = connection.map { ObjectDetail($0, state.monitor.channels.value?.items ?? []) }
+        if let connection { detail?.prepend(sessionsOf: connection, state) }
+        return detail
+    }
+
+    package static func request(_ ref: ObjectRef, _ state: any PanelContext) -> DetailTarget? {
+        DetailTarget.sessions(of: ref, state)
+    }
+
+    package static func charts(_ ref: ObjectRef, _ monitor: MonitorState) -> [TimeChart] {
+        let points = monitor.history.object(.connection(ref.id.name))
+        return [
+            TimeChart(
+                subject: .connection(ref.id.name),
+                [
+                    TimeChart.Series("From the client", .publish, points, at: \.time, \.incoming, .bytesPerSecond),
+                    TimeChart.Series("To the client", .deliver, points, at: \.time, \.outgoing, .bytesPerSecond),
+                ])
+        ]
+    }
+
+    package static func relatedObjects(_ ref: ObjectRef, _ state: any PanelContext) -> RelatedObjects {
+        let own = (state.monitor.channels.value?.items ?? []).filter { $0.connectionName == ref.id.name }
+        let channels = own.isEmpty ? [] : [RelatedObjects.List("Its channels", own, ChannelRows.columns)]
+        return RelatedObjects(lists: channels + RelatedObjects.queues("Queues", state).lists)
+    }
+
+    package static func clients(_ state: any PanelContext) -> [Client] {
+        guard let name = state.list.target?.id.name else { return [] }
+        let listed = state.monitor.connections.value?.items.first { $0.name == name }
+        return [listed.map(Client.init) ?? Client(connection: name, name: name, vhost: "", user: nil)]
+    }
+}

@@ -1,0 +1,98 @@
+import Foundation
+
+extension ObjectDetail {
+    /// Puts the sessions and links of an AMQP 1.0 connection before the other lines.
+    mutating func prepend(sessionsOf connection: ConnectionInfo, _ state: any PanelContext) {
+        // The preview under the list requests no sessions.
+        guard connection.hasSessions, state.list.opened == .connection(connection.name) else { return }
+        lines = SessionLines(connection, state).lines + [.empty, .head("CONNECTION")] + lines
+        needsWholeWidth = true
+    }
+}
+
+extension DetailTarget {
+    /// The sessions of an open connection; nil if it has none, or the broker does not list them.
+    static func sessions(of ref: ObjectRef, _ state: any PanelContext) -> DetailTarget? {
+        let connection = state.monitor.connections.value?.items.first { $0.name == ref.id.name }
+        guard connection?.hasSessions == true, state.monitor.capabilities?.listsSessions == true else { return nil }
+        return .sessions(ref.id.name)
+    }
+}
+
+/// The sessions of an AMQP 1.0 connection, each with a table of its links.
+private struct SessionLines {
+    private(set) var lines: [ObjectDetail.Line] = []
+    private let vhost: String?
+    private let addressWidth: Int
+
+    init(_ connection: ConnectionInfo, _ state: any PanelContext) {
+        vhost = connection.vhost
+        addressWidth = min(56, max(12, state.panelSize.columns / 2 - 10))
+        let detail = state.monitor.detail.value.flatMap { $0.target == .sessions(connection.name) ? $0 : nil }
+        if let endpoint = state.monitor.capabilities, !endpoint.listsSessions {
+            note("\(endpoint.productTitle) does not list them; RabbitMQ does since 4.1")
+        } else if let error = state.monitor.detail.error {
+            note(error.message, .critical)
+        } else if let sessions = detail?.sessions, !sessions.isEmpty {
+            for session in sessions { add(session) }
+        } else {
+            note(detail == nil ? "loading …" : "the client has begun no session")
+        }
+    }
+
+    private mutating func note(_ text: String, _ role: ThemeRole = .dim) {
+        lines = [.head("SESSIONS"), .row(text, role, nil)]
+    }
+
+    private mutating func add(_ session: SessionInfo) {
+        if !lines.isEmpty { lines.append(.empty) }
+        let unsettled = session.unsettled.map(\.grouped) ?? Figures.notProvided
+        lines.append(
+            .head("SESSION \(Figures.count(session.number))  deliveries not settled by the client: \(unsettled)"))
+        guard !session.incoming.isEmpty || !session.outgoing.isEmpty else {
+            return lines.append(.row("no links", .dim, nil))
+        }
+        lines.append(.row(cells("CLIENT", "ADDRESS", ["CREDIT", "UNCONF", "COUNT"], "LINK"), .dim, nil))
+        for link in session.outgoing { add(link, "consumes") }
+        for link in session.incoming { add(link, "publishes") }
+    }
+
+    private mutating func add(_ link: SessionInfo.Link, _ direction: String) {
+        let figures = [link.credit, link.unconfirmed, link.deliveryCount].map(Figures.count)
+        let hasTimedOut = link.hasTimedOut == true
+        let name = link.name ?? Figures.notProvided
+        let text = cells(
+            hasTimedOut ? "timed out" : direction, link.address ?? "(named by each message)", figures, name)
+        let opens = vhost.flatMap(link.object)
+        lines.append(.row(text, hasTimedOut ? .warning : .text, opens.map { ObjectDetail.Link(opens: $0) }))
+    }
+
+    private func cells(_ direction: String, _ address: String, _ figures: [String], _ name: String) -> String {
+        "\(direction.cell(9)) \(address.cell(addressWidth))" + figures.map { TextWidth.padLeft($0, 7) }.joined() + "  "
+            + TextWidth.cutMiddle(name, max(6, addressWidth - 17))
+    }
+}
+
+extension SessionInfo.Link {
+    /// The queue or exchange at the broker's end; nil if the address names none.
+    ///
+    /// Addresses of version 2 are percent-encoded; version 1 is deprecated
+    /// (https://www.rabbitmq.com/docs/amqp#addresses).
+    func object(in vhost: String) -> ObjectRef? {
+        if let queue { return .queue(QueueID(vhost: vhost, name: queue)) }
+        guard let address else { return nil }
+        guard address.hasPrefix("/") else { return .queue(QueueID(vhost: vhost, name: address)) }
+        let parts = address.split(separator: "/", omittingEmptySubsequences: false).dropFirst().map(String.init)
+        func id(_ place: Int) -> ObjectID? {
+            let name = parts.indices.contains(place) ? parts[place].removingPercentEncoding : nil
+            return name.map { ObjectID(vhost: vhost, name: $0) }
+        }
+        switch parts.first {
+        case "queues", "queue": return id(1).map(ObjectRef.queue)
+        case "amq": return id(2).map(ObjectRef.queue)
+        case "exchanges", "exchange": return id(1).map(ObjectRef.exchange)
+        case "topic": return .exchange(ObjectID(vhost: vhost, name: "amq.topic"))
+        default: return nil
+        }
+    }
+}

@@ -1,0 +1,105 @@
+/// Consumers as rows of a list.
+enum ConsumerRows {
+    static let columns: [Column<ListedConsumer>] = [
+        // No column shows the address of a client that has a name.
+        .searched { $0.info.channelDetails?.address ?? $0.info.consumerTag },
+        .name("QUEUE", 12, "the queue that it consumes", \.info.queue?.name),
+        .field("queue", "the queue's full name", text: \.info.queue?.name),
+        .field("vhost", "the vhost of the queue", text: \.info.queue?.vhost),
+        .text("TAG", 9, 4, "the consumer tag", \.info.consumerTag).field("tag", "the full consumer tag")
+            .wider((110, 20), (150, 32)),
+        .text("CLIENT", 21, 3, "the client's name, else its product and address", \.client).wider((150, 32)),
+        .field("host", "the client's address", text: \.info.channelDetails?.peerHost),
+        .count("CH", 3, 5, "the number of its channel on the connection", \.info.channelDetails?.number),
+        .text("ACK", 6, 2, "the ack mode: manual or auto", \.ackMode).field("ack"),
+        .number("PREF", 5, 1, "deliveries it may hold unacknowledged; ∞ for no limit") {
+            prefetch($0).map { $0 == 0 ? .infinity : Double($0) }
+        }.written { prefetch($0) == 0 ? "∞" : Figures.count(prefetch($0)) },
+        .field("prefetch", "deliveries it may hold; 0 for no limit", count: \.info.prefetchCount),
+        .count("UNACK", 6, 0, "unacknowledged deliveries of its channel, which other consumers may share", \.unacked)
+            .field("unacked", "unacknowledged deliveries of its channel").styled(.warning, if: \.isBlocked),
+        .number(
+            "NO ACK", 7, 0, "time without an ack while deliveries are unacknowledged; > at least; ! it has a problem"
+        ) {
+            $0.ackWait.map { $0.length / .seconds(1) }
+        }.written { waitText($0) + ($0.isBlocked ? "!" : "") }.styled(.warning, if: \.isBlocked),
+        .field(
+            "no-ack", "seconds without an ack on its channel",
+            count: { $0.ackWait.map { Int($0.length.components.seconds) } }),
+        .text("USER", 9, 6, "the user of its connection", \.info.channelDetails?.user)
+            .field("user", "the connected user"),
+        .text("STATE", 8, 7, "the state that the broker reports: up, waiting, blocked …", \.info.activityStatus),
+        .text("NODE", 18, 8, "the node it is connected to", \.info.channelDetails?.node).field("node"),
+        .field("active", "no while another is the single active consumer", flag: \.info.active),
+        .field("exclusive", "whether it is the only consumer allowed on the queue", flag: \.info.exclusive),
+    ]
+
+    static func row(_ consumer: ListedConsumer, showsVhost: Bool) -> Row<ListedConsumer> {
+        Row(
+            consumer.ref, consumer, showsVhost: showsVhost, words: "\(consumer.info.title): \(words(consumer))")
+    }
+
+    /// The limit in force; 0 for none. A prefetch does not limit a consumer with auto ack.
+    private static func prefetch(_ consumer: ListedConsumer) -> Int? {
+        consumer.info.isLink ? nil : consumer.info.ackRequired == false ? 0 : consumer.info.prefetchCount
+    }
+
+    /// The time without an ack: "42s", ">42s", "-" if no ack is due, "–" if it is not known.
+    static func waitText(_ consumer: ListedConsumer) -> String {
+        if let wait = consumer.ackWait, !wait.isLowerBound || wait.length >= .seconds(1) {
+            return (wait.isLowerBound ? ">" : "") + Figures.age(wait.length)
+        }
+        return consumer.info.ackRequired == false || consumer.unacked == 0 ? "-" : Figures.notProvided
+    }
+
+    private static func words(_ consumer: ListedConsumer) -> String {
+        if consumer.info.active == false { return "waiting: another consumer is the single active one." }
+        if consumer.info.isLink { return "an AMQP 1.0 link. Its queue's detail shows the client and the credit." }
+        if consumer.info.ackRequired == false { return "auto ack: messages in flight are lost if the client dies." }
+        if consumer.info.consumerTag == "mqtt", consumer.info.channelDetails?.name == nil {
+            return "an MQTT subscription. It has no channel; its queue shows what it holds."
+        }
+        guard let unacked = consumer.unacked else { return "no statistics for its channel." }
+        guard unacked > 0 else { return "nothing unacknowledged on its channel." }
+        guard let wait = consumer.ackWait, wait.length >= .seconds(15) else {
+            return "\(unacked.grouped) unacked on its channel."
+        }
+        let noAck = "no ack for \(wait.isLowerBound ? "at least " : "")\(Figures.age(wait.length))"
+        return "\(unacked.grouped) unacked on its channel, \(noAck)."
+    }
+}
+
+extension ObjectDetail {
+    /// A consumer, with links to its queue, channel and connection.
+    init(_ consumer: ListedConsumer) {
+        self.init()
+        let (info, details) = (consumer.info, consumer.info.channelDetails)
+        let role: ThemeRole = consumer.isBlocked ? .warning : .text
+        title = [consumer.client ?? info.consumerTag, info.queue?.name].compactMap { $0 }.joined(separator: " on ")
+        let links: [(ObjectRef?, String?)] = [
+            (info.queue.map(ObjectRef.queue), nil), (details?.name.map(ObjectRef.channel), consumer.channel?.title),
+            (details?.connectionName.map(ObjectRef.connection), consumer.client),
+        ]
+        for case (let ref?, let name) in links {
+            lines.append(.row("\(ref.noun) \(name ?? ref.name)", .text, Link(opens: ref)))
+        }
+        head("CONSUMER")
+        add("client", consumer.client)
+        add("tag", info.consumerTag)
+        add("vhost", info.queue?.vhost)
+        add("user", details?.user)
+        add("ack mode", consumer.ackMode)
+        add(
+            "prefetch",
+            info.isLink ? "link credit (AMQP 1.0)" : info.prefetchCount.map { $0 == 0 ? "no limit" : $0.grouped }
+        )
+        add("exclusive", flag: info.exclusive)
+        add("state", info.activityStatus)
+        head("ITS CHANNEL")
+        add("unacknowledged", consumer.unacked.map(\.grouped), role)
+        add("no ack for", ConsumerRows.waitText(consumer), role)
+        add("consumers", consumer.channel?.consumerCount.map(\.grouped))
+        add("delivered", consumer.channel?.messageStats?.deliverGet)
+        add("acknowledged", consumer.channel?.messageStats?.ack)
+    }
+}

@@ -1,0 +1,59 @@
+/// Every consumer, with the unacknowledged deliveries of its channel.
+package struct ConsumersPanel: ListPanel {
+    package static let title = PanelTitle(tab: "Consumers", key: "9", summary: "every consumer")
+    package static let polls: Set<Resource> = [.list(.consumers)]
+    package static let actions = PanelActions(both: [.closeConnection])
+
+    package static let listing = Listing(
+        ConsumerRows.columns, items: { $0.monitor[.consumers] }, ref: { $0.ref }, unlisted: { _ in nil },
+        rows: { consumers, state in
+            consumers.map { listed in
+                var consumer = listed.withQueueClock(state.monitor.history)
+                let ofClient =
+                    consumer.info.channelDetails?.connectionName.map { state.problems[.connection($0)] } ?? []
+                let problems = ofClient.filter {
+                    $0.subject.type == .queue && $0.subject.id == consumer.info.queue && $0.kind != .silentPublisher
+                }
+                consumer.isBlocked = !problems.isEmpty
+                return ConsumerRows.row(consumer, showsVhost: state.monitor.showsVhost).explained(by: problems)
+            }
+        })
+
+    package init() {}
+
+    package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
+        consumer(ref, state.monitor).map { ObjectDetail($0) }
+    }
+
+    /// Brokers count messages for each channel, not for each consumer, so these are the charts of the channel.
+    package static func charts(_ ref: ObjectRef, _ monitor: MonitorState) -> [TimeChart] {
+        guard let name = consumer(ref, monitor)?.channel?.name else { return [] }
+        let points = monitor.history.object(.channel(name))
+        return [
+            TimeChart(
+                subject: .channel(name),
+                [
+                    TimeChart.Series("Channel out", .deliver, points, at: \.time, \.outgoing),
+                    TimeChart.Series("Channel acks", .ack, points, at: \.time, \.acknowledged),
+                ]),
+            TimeChart(
+                [
+                    TimeChart.Series("Channel holds", .unacked, points, at: \.time, \.level, .count)
+                ]),
+        ]
+    }
+
+    package static func clients(_ state: any PanelContext) -> [Client] {
+        let details = state.list.target.flatMap { consumer($0, state.monitor) }?.info.channelDetails
+        return details.flatMap(Client.init).map { [$0] } ?? []
+    }
+
+    /// The queue of a listed consumer.
+    package static func queue(of ref: ObjectRef, _ monitor: MonitorState) -> QueueID? {
+        consumer(ref, monitor)?.info.queue
+    }
+}
+
+private func consumer(_ ref: ObjectRef, _ monitor: MonitorState) -> ListedConsumer? {
+    monitor[.consumers].value?.items.first { $0.id == ref.id }?.withQueueClock(monitor.history)
+}

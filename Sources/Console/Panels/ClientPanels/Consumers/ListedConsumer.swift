@@ -1,0 +1,136 @@
+/// A consumer with its channel. Brokers count unacknowledged deliveries and acks for each channel only, so all
+/// consumers of a channel show the same figures.
+struct ListedConsumer: Sendable {
+    /// A tag is unique only within its channel, so the name has both.
+    let id: ObjectID
+    package let info: ConsumerInfo
+    /// Nil if the channel is not loaded.
+    let channel: ChannelInfo?
+    /// Nil if the channel has no unacknowledged deliveries, or the broker does not count its acks.
+    var ackWait: AckWait?
+    /// Whether the diagnosis blames it for a problem of its queue.
+    var isBlocked = false
+
+    /// The time in which a channel has had unacknowledged deliveries, and its ack counter has not changed.
+    struct AckWait: Hashable, Sendable {
+        /// The ack counter.
+        let acks: Int
+        /// The first poll that saw this counter.
+        let since: Duration
+        /// Whether that was the first poll of the channel, so that the wait may have begun long before.
+        let isLowerBound: Bool
+        /// The time from the first poll to the last one.
+        var length = Duration.zero
+    }
+
+    /// `twin` counts earlier links with the same tag and queue.
+    init(_ info: ConsumerInfo, channel: ChannelInfo?, twin: Int = 0) {
+        let place = info.channelDetails?.name ?? info.queue?.name ?? ""
+        id = ObjectID(
+            vhost: info.queue?.vhost ?? "", name: "\(info.consumerTag) on \(place)" + (twin > 0 ? " (\(twin + 1))" : "")
+        )
+        self.info = info
+        self.channel = channel
+    }
+
+    package var ref: ObjectRef { ObjectRef(.consumers, id) }
+
+    /// The client's name, else its product and address.
+    var client: String? { info.channelDetails?.clientTitle }
+
+    /// "manual" or "auto".
+    var ackMode: String? { info.ackRequired.map { $0 ? "manual" : "auto" } }
+
+    /// The unacknowledged deliveries of its channel.
+    var unacked: Int? { channel?.messagesUnacknowledged }
+
+    /// The consumer with its queue's time without an ack, if its own wait began before the first poll. The queues are
+    /// polled on every panel, the consumers only on theirs.
+    func withQueueClock(_ history: History) -> ListedConsumer {
+        guard let wait = ackWait, wait.isLowerBound, let points = info.queue.map(history.queue),
+            let (newest, lastAck) = both(points.last, points.lastAckTime), newest.ack != nil || newest.deliver != nil
+        else { return self }
+        var consumer = self
+        consumer.ackWait?.length = max(wait.length, newest.time - lastAck)
+        return consumer
+    }
+
+    /// Sets ``ackWait`` from the ack counter now and at the previous poll.
+    mutating func measureAckWait(previous: ListedConsumer?, at now: Duration) {
+        guard info.ackRequired != false, let stats = channel?.messageStats, (unacked ?? 0) > 0 else { return }
+        // RabbitMQ leaves out the counter of an event that never happened.
+        let acks = stats.ack?.value ?? 0
+        if var wait = previous?.ackWait, wait.acks == acks {
+            wait.length = now - wait.since
+            ackWait = wait
+        } else {
+            ackWait = AckWait(acks: acks, since: now, isLowerBound: previous?.channel == nil)
+        }
+    }
+}
+
+extension ListedConsumer: Encodable {
+    private enum CodingKeys: String, CodingKey { case unacked = "channel_messages_unacknowledged" }
+
+    /// Writes the fields of `/api/consumers`, and the unacknowledged deliveries of the channel.
+    func encode(to encoder: any Encoder) throws {
+        try info.encode(to: encoder)
+        var container = encoder.container(keyedBy: CodingKeys.self)
+        try container.encodeIfPresent(unacked, forKey: .unacked)
+    }
+}
+
+extension PolledList<Page<ListedConsumer>> {
+    /// At most this many consumers are listed, and this many channels are requested.
+    static let maxConsumers = Wiring.maxConsumers
+
+    static let consumers = Self(
+        "consumers", rowCount: \.items.count,
+        fetch: { endpoint, vhost throws(EndpointError) in try await fetchConsumers(endpoint, vhost: vhost) },
+        receive: { page, previous, history, now in
+            page.measureAckWaits(previous: previous, at: now)
+            let channels = Dictionary(grouping: page.items.compactMap(\.channel), by: \.name)
+            history.record(channels: channels.values.compactMap(\.first).sorted { $0.name < $1.name }, at: now)
+        })
+
+    /// Requests the consumers, then pages of channels until the channel of every consumer is loaded.
+    static func fetchConsumers(
+        _ endpoint: any Inspecting, vhost: String?
+    ) async throws(EndpointError) -> Page<ListedConsumer> {
+        let consumers = try await endpoint.consumers(vhost: vhost)
+        var missing = Set(consumers.prefix(maxConsumers).compactMap(\.channelDetails?.name))
+        var channels: [ChannelInfo] = []
+        var request = ListRequest(vhost: vhost)
+        while !missing.isEmpty, channels.count < maxConsumers {
+            let page = try await endpoint.channels(request)
+            channels += page.items
+            missing.subtract(page.items.map(\.name))
+            if page.items.isEmpty || request.page >= page.pageCount { break }
+            request.page += 1
+        }
+        return Page(consumers: consumers, channels: channels)
+    }
+}
+
+extension Page<ListedConsumer> {
+    /// The first consumers, each with its channel.
+    init(consumers: [ConsumerInfo], channels: [ChannelInfo]) {
+        let byName = Dictionary(channels.map { ($0.name, $0) }, uniquingKeysWith: { first, _ in first })
+        var links: [ConsumerInfo: Int] = [:]
+        let items = consumers.prefix(PolledList.maxConsumers).map { info in
+            let name = info.channelDetails?.name
+            defer { if info.isLink { links[info, default: 0] += 1 } }
+            return ListedConsumer(
+                info, channel: name.flatMap { byName[$0] }, twin: links[info] ?? 0)
+        }
+        self.init(
+            items: items.sorted { $0.id < $1.id }, page: 1, pageSize: PolledList.maxConsumers,
+            filteredCount: consumers.count, totalCount: consumers.count)
+    }
+
+    /// Compares each consumer with the same consumer at the previous poll.
+    mutating func measureAckWaits(previous: Page<ListedConsumer>?, at now: Duration) {
+        let known = Dictionary((previous?.items ?? []).map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
+        for index in items.indices { items[index].measureAckWait(previous: known[items[index].id], at: now) }
+    }
+}

@@ -1,0 +1,198 @@
+import WarrenDrillModel
+import WarrenReports
+
+/// The boxes above the timeline of a remote cluster: who sees whom, and the probe or else how each state is known.
+enum ClusterStrip {
+    /// The timeline under it needs this many rows.
+    private static let minRest = 11
+    private static let cell = 9
+
+    /// Its height in a panel; 0 if it is not shown. A low panel has it only while there is something to see.
+    static func height(_ state: any PanelContext, _ size: Size) -> Int {
+        let (cluster, probe) = (state.monitor.cluster, state.monitor.probe)
+        let isNeeded = size.rows >= 32 || cluster.nodes.contains { $0.state != .running }
+        guard probe != nil || cluster.isAsked && cluster.nodes.count > 1 && isNeeded, size.columns >= 60 else {
+            return 0
+        }
+        let height = max(cluster.isAsked ? cluster.nodes.count : 0, probe?.nodes.count ?? 0, 1) + 4
+        return size.rows - height >= minRest ? height : 0
+    }
+
+    static func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
+        let (cluster, size) = (state.monitor.cluster, canvas.size)
+        let wanted = 4 + cell + 16 + cell * cluster.nodes.count
+        let hasBoth = size.columns - wanted >= 56
+        let hasMatrix = cluster.isAsked && wanted <= size.columns && (hasBoth || state.monitor.probe == nil)
+        let split = !hasMatrix ? 0 : hasBoth ? wanted : size.columns
+        if hasMatrix {
+            canvas.draw(TitledBox("Who sees whom"), in: Rect(column: 0, row: 0, columns: split, rows: size.rows)) {
+                drawMatrix(cluster, state, &$0)
+            }
+        }
+        guard split < size.columns else { return }
+        let rest = Rect(column: split, row: 0, columns: size.columns - split, rows: size.rows)
+        if let probe = state.monitor.probe {
+            let note =
+                probe.hasEnded
+                ? "ended" : state.refusal(of: .probe) == nil ? "\(state.keyName(of: .probe)) stops it" : nil
+            canvas.draw(TitledBox("Probe: confirms through each node", note: note), in: rest) {
+                drawProbe(probe, state, &$0)
+            }
+        } else {
+            canvas.draw(TitledBox("Evidence"), in: rest) { drawEvidence(cluster, state, &$0) }
+        }
+    }
+
+    private static func put(_ text: String, _ role: ThemeRole, _ column: Int, _ row: Int, _ canvas: inout Canvas) {
+        canvas.put([(text, role)], column: column, row: row, end: canvas.size.columns)
+    }
+
+    private static func drawMatrix(_ cluster: Cluster, _ state: any PanelContext, _ canvas: inout Canvas) {
+        let names = state.nodeNames
+        let start = cell + 16
+        canvas.put("ANSWERS US", .header, column: cell, row: 0)
+        for (place, node) in cluster.nodes.enumerated() {
+            let name = TextWidth.cutMiddle(names.fit(node.name, 0), cell - 1)
+            canvas.put(name, .header, column: start + place * cell, row: 0)
+            canvas.put(name, node.state.role, column: 0, row: place + 1)
+            let contact = cluster.contacts[node.name]
+            let (answer, role): (String, ThemeRole) =
+                switch contact?.heartbeat {
+                case .answers?: ("yes, \(FailoverWords.span(contact?.replyTime ?? 0))", .text)
+                case let other?: (other.rawValue, .critical)
+                case nil: ("not asked", .dim)
+                }
+            canvas.put(answer, role, column: cell, row: place + 1)
+            for (column, other) in cluster.nodes.enumerated() {
+                let sees = contact?.reaches[other.name]
+                let word = other.name == node.name ? "·" : sees.map { $0 ? "yes" : "no" } ?? Figures.notProvided
+                canvas.put(
+                    word, sees.map { $0 ? .good : .critical } ?? .dim, column: start + column * cell, row: place + 1)
+            }
+        }
+        let (text, role) = summary(cluster)
+        put(names.fit(text, 0), role, 0, canvas.size.rows - 1, &canvas)
+    }
+
+    private static func summary(_ cluster: Cluster) -> (String, ThemeRole) {
+        if let partition = cluster.partition { return ("Partition: " + partition, .critical) }
+        if let ends = cluster.cutLinks.first?.between {
+            return ("Cut link: " + ends.joined(separator: " – "), .critical)
+        }
+        let count = "\(cluster.servingCount) of \(cluster.nodes.count) serve"
+        if cluster.lacksMajority { return ("\(count): no majority", .critical) }
+        return cluster.nodes.count(where: \.isServing) * 2 > cluster.nodes.count
+            ? ("\(count): a majority", .dim) : (count, .warning)
+    }
+
+    private static func drawEvidence(_ cluster: Cluster, _ state: any PanelContext, _ canvas: inout Canvas) {
+        let troubled = cluster.nodes.filter { !$0.evidence.isEmpty || $0.state != .running }
+        var texts: [Phrase] = troubled.map {
+            ("\(state.brief($0))" + ($0.evidence.isEmpty ? "." : ": it \($0.evidence)."), $0.state.role)
+        }
+        if let note = state.heldListsNote { texts.append((note, .warning)) }
+        for (isAsked, words) in [
+            (true, "Answering us: "), (false, "Known only from the others, because no address is known to be theirs: "),
+        ] {
+            let names = cluster.nodes.filter {
+                !troubled.contains($0) && (cluster.contacts[$0.name]?.heartbeat != nil) == isAsked
+            }.map(\.name)
+            if !names.isEmpty { texts.append((words + names.joined(separator: ", ") + ".", isAsked ? .good : .dim)) }
+        }
+        if !state.monitor.hasMemberReports, troubled.isEmpty {
+            texts.append(("No quorum queue reports its members, so a partition takes longer to show.", .dim))
+        }
+        var row = 0
+        for (text, role) in texts where row < canvas.size.rows {
+            let words = RowDescription(text: state.nodeNames.fit(text, 0), role: role)
+            words.draw(in: Rect(canvas.size).below(row), &canvas)
+            row += words.lines(width: canvas.size.columns, limit: canvas.size.rows).count
+        }
+    }
+
+    private static func drawProbe(_ probe: ProbeReading, _ state: any PanelContext, _ canvas: inout Canvas) {
+        guard !probe.nodes.isEmpty else {
+            let text = probe.failure.map { "The probe did not begin: \($0)" }
+            return FailoverView.put(
+                text ?? (probe.hasEnded ? "Stopped before it began." : "Declaring its queues …"),
+                text == nil ? .dim : .critical, &canvas)
+        }
+        let (size, names) = (canvas.size, state.nodeNames)
+        let label = min(22, probe.nodes.widest { names.fit($0.name, 0) }) + 1
+        let count = max(1, size.columns - label - 10)
+        // A cell is a second, or more if the last outage would not be in the picture.
+        let first = probe.nodes.compactMap(\.outages.last?.from).max() ?? probe.end
+        let width = [1_000.0, 2_000, 5_000].first { probe.end - first < $0 * Double(count - 2) } ?? 1_000
+        func time(_ place: Int) -> Double { ((probe.end / width).rounded(.up) - Double(count - place)) * width }
+        for place in stride(from: 0, to: count - 8, by: 20) {
+            canvas.put(
+                state.clock.time(state.monitor.wallClock + time(place) / 1_000), .dim, column: label + place, row: 0)
+        }
+        canvas.put("LONGEST", .header, endingAt: size.columns, row: 0)
+        for (row, node) in zip(1..., probe.nodes) {
+            canvas.put(TextWidth.cutMiddle(names.fit(node.name, 0), label - 1), .text, column: 0, row: row)
+            for place in 0..<count where time(place + 1) > probe.start {
+                let gap = node.outages.last { $0.from < time(place + 1) && $0.to ?? .infinity > time(place) }
+                canvas.put(
+                    gap == nil ? "▅" : String(FailoverView.gapSign(state.glyphs)),
+                    gap == nil ? .confirm : gap?.to == nil ? .critical : .warning, column: label + place, row: row)
+            }
+            let (word, role): (String, ThemeRole) =
+                switch node.shownOutage(until: probe.end) {
+                case (let length, true)?: (FailoverWords.span(length), .warning)
+                case (let length, false)?: (FailoverWords.lasting(length), .critical)
+                case nil: ("none", .good)
+                }
+            canvas.put(word, role, endingAt: size.columns, row: row)
+        }
+        let trouble =
+            probe.failure ?? probe.nodes.lazy.compactMap { node in node.trouble.map { "\(node.name): \($0)" } }.first
+        canvas.put(
+            [
+                ("confirmed \(probe.confirmed.grouped)", .text),
+                ("lost \(probe.lost.grouped)", probe.lost > 0 ? .critical : .good),
+                ("overdue \(probe.awaited.grouped)", probe.awaited > 0 ? .warning : .dim),
+                ("delivered twice \(probe.duplicated.grouped)", probe.duplicated > 0 ? .warning : .text),
+                (names.fit(trouble ?? "", 0), .warning),
+            ], column: 0, row: size.rows - 1, end: size.columns)
+    }
+}
+
+extension ProbeReading.Line {
+    /// The outage that lasts, or else the longest one, in milliseconds.
+    func shownOutage(until end: Double) -> (length: Double, isOver: Bool)? {
+        if let last = outages.last, last.to == nil { return (end - last.from, false) }
+        return outages.compactMap { outage in outage.to.map { $0 - outage.from } }.max().map { ($0, true) }
+    }
+}
+
+extension Cluster {
+    /// How many nodes serve; "?" if the state of one is not known.
+    package var servingCount: String { hasUnknownNodes ? "?" : "\(nodes.count(where: \.isServing))" }
+
+    /// The sides of a partition: "mq-1 | mq-2 mq-3". Nil without one.
+    package var partition: String? {
+        sides.isEmpty ? nil : sides.map { $0.joined(separator: " ") }.joined(separator: " | ")
+    }
+}
+
+extension MonitorState {
+    fileprivate var hasMemberReports: Bool { leadership.value?.contains { !$0.replicas.isEmpty } == true }
+}
+
+extension PanelContext {
+
+    /// Why the lists are old while a node is silent or stray; nil at any other time.
+    package var heldListsNote: String? {
+        guard monitor.cluster.hasHangingLists || monitor.cluster.isDivided else { return nil }
+        let age = monitor.queues.age(at: viewedAt).map { ", so the figures are \(Figures.wholeAge($0)) old" } ?? ""
+        let depths = monitor.depthsReadAt.map {
+            " Depths come from Prometheus, \(Figures.wholeAge(max(.zero, viewedAt - $0))) old."
+        }
+        guard monitor.cluster.hasHangingLists else {
+            return
+                "Nodes that contradict each other answer at this address, and no list is read\(age). Connect to one node."
+        }
+        return "RabbitMQ answers no list while it waits for a node\(age).\(depths ?? "")"
+    }
+}

@@ -1,0 +1,56 @@
+import WarrenReports
+
+extension FailoverWords {
+    /// The state of a node, for the column at the right.
+    static func lane(_ lane: NodeLane, hasFocus: Bool) -> (String, ThemeRole) {
+        switch lane.state {
+        case .crashed, .down: return ("down", .critical)
+        case .stopped: return ("stopped", .warning)
+        case .draining: return ("draining", .warning)
+        case .paused: return ("paused", .critical)
+        case .starting, .degraded, .unknown: return (lane.state.rawValue, .warning)
+        case .minority, .silent, .cutOff, .stray: return (lane.state.rawValue, .critical)
+        case .running: break
+        }
+        switch lane.phase {
+        case .leader: return ("LEADER", .good)
+        case .follower: return ("follower", .text)
+        case .cutOff: return ("cut off", .critical)
+        case .down: return ("down", .critical)
+        case .starting: return ("starting", .warning)
+        case .minority: return ("minority", .critical)
+        case .other: return (hasFocus ? "up" : "running", .dim)
+        }
+    }
+}
+
+extension NodeLane.Phase {
+    /// How a cell of a lane looks.
+    var look: (sign: Character, role: ThemeRole) {
+        switch self {
+        case .leader: ("█", .good)
+        case .follower: ("▒", .dim)
+        case .other: ("─", .dim)
+        case .down: ("×", .critical)
+        case .starting: ("+", .warning)
+        case .minority: ("!", .critical)
+        case .cutOff: ("/", .critical)
+        }
+    }
+}
+
+extension FailoverTimeline.QueueLine {
+    var outageRole: ThemeRole {
+        switch outage {
+        case .ended: .warning
+        case .lasting: .critical
+        case .none: .good
+        case .idle, .notMeasured: .dim
+        }
+    }
+
+    var leadershipRole: ThemeRole {
+        guard let time = leaderlessTime else { return leader != nil ? .good : isLeaderUnknown ? .warning : .critical }
+        return !isLeaderUnknown && leader == nil && time.least >= 100 ? .critical : .warning
+    }
+}

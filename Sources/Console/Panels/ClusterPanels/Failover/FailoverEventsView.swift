@@ -1,0 +1,97 @@
+import WarrenReports
+
+/// The events, one line each, with the time since the incident.
+enum FailoverEventsView {
+    static func draw(
+        _ timeline: FailoverTimeline, _ layout: FailoverLayout, _ state: any PanelContext, _ canvas: inout Canvas
+    ) {
+        if let area = layout.eventsBox {
+            let box = TitledBox(
+                "Events", count: timeline.events.isEmpty ? nil : "\(timeline.events.count)",
+                key: state.isSnapshot ? nil : state.keyName(of: .nextPane), isFocused: state.failover.part == .events)
+            box.drawBorder(in: area, &canvas)
+        }
+        if layout.events.rows > 0 { canvas.draw(in: layout.events) { draw(timeline, state, &$0) } }
+    }
+
+    private static func draw(_ timeline: FailoverTimeline, _ state: any PanelContext, _ canvas: inout Canvas) {
+        let (height, events) = (canvas.size.rows, timeline.events)
+        guard !events.isEmpty else {
+            canvas.put("None yet. Failures, elections and returns are listed here.", .dim, column: 1, row: 0)
+            return
+        }
+        let isChosen = state.failover.part == .events && !state.isSnapshot
+        if !isChosen, !timeline.isLive, events.count > height {
+            return drawEnds(timeline, 0..<height, state, &canvas)
+        }
+        let selected = isChosen ? state.failover.place(in: events) : nil
+        let top = isChosen ? state.failover.top(of: events, height: height) : 0
+        let hidden = events.count - top - height
+        for (row, event) in events.dropFirst(top).prefix(height).enumerated() {
+            if row == height - 1, hidden > 0, selected != top + row {
+                let word = timeline.isLive ? "earlier" : "more"
+                canvas.put("  … and \(hidden + 1) \(word)", .dim, column: 1, row: row)
+                continue
+            }
+            draw(event, timeline, state, isSelected: selected == top + row, row: row, &canvas)
+        }
+    }
+
+    /// Draws the first and the last events if there is no room for those in between.
+    private static func drawEnds(
+        _ timeline: FailoverTimeline, _ rows: Range<Int>, _ state: any PanelContext, _ canvas: inout Canvas
+    ) {
+        let events = timeline.events
+        let first = (rows.count - 1) / 2
+        let last = rows.count > 2 ? rows.count - 1 - first : rows.count
+        for (event, row) in zip(events.prefix(rows.count > 2 ? first : 0), rows) {
+            draw(event, timeline, state, isSelected: false, row: row, &canvas)
+        }
+        for (event, row) in zip(events.suffix(last), rows.suffix(last)) {
+            draw(event, timeline, state, isSelected: false, row: row, &canvas)
+        }
+        guard rows.count > 2 else { return }
+        canvas.put("  … \(events.count - first - last) more", .dim, column: 1, row: rows.lowerBound + first)
+    }
+
+    private static func draw(
+        _ event: FailoverTimeline.EventLine, _ timeline: FailoverTimeline, _ state: any PanelContext, isSelected: Bool,
+        row: Int, _ canvas: inout Canvas
+    ) {
+        let width = canvas.size.columns
+        let isNarrow = width < 60
+        let offset =
+            isNarrow
+            ? FailoverWords.offset(event.offset, precision: timeline.precision)
+            : FailoverWords.offset(event, precision: timeline.precision)
+        if isSelected { canvas.put(">", .key, column: 0, row: row) }
+        canvas.put(offset, .dim, endingAt: isNarrow ? 8 : 9, row: row)
+        let start = isNarrow ? 9 : 10
+        let room = width < 50 ? 10 : width < 100 ? 15 : 24
+        let names = state.nodeNames
+        canvas.put(TextWidth.cutMiddle(names.fit(event.subject, room), room), .text, column: start, row: row)
+        let column = start + room + 1
+        let person = width >= 100 ? state.injector(of: event.event).map { " (\($0))" } ?? "" : ""
+        let left = max(1, width - column - 1)
+        canvas.put(
+            TextWidth.cutEnd(names.fit(event.text + person, left), left), event.event.role, column: column,
+            row: row)
+        if isSelected {
+            canvas.restyle(Rect(column: 0, row: row, columns: width, rows: 1), .selection)
+        }
+    }
+}
+
+extension ClusterTimeline.Event {
+    /// The colour of the event: failure, recovery or other.
+    package var role: ThemeRole {
+        switch kind {
+        case .nodeDown: state?.role ?? .critical
+        case .minority, .cut, .unavailable, .dataLost, .split: .critical
+        case .leaderLost, .mirrorLost, .drained, .restarted: .warning
+        case .nodeServing, .healed, .leaderElected, .promoted, .available, .caughtUp: .good
+        case .nodeUp, .joined, .removed: .text
+        case .observed: state?.role ?? .critical
+        }
+    }
+}

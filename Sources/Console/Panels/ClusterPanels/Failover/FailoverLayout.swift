@@ -1,0 +1,92 @@
+/// The places of the parts of the Failover panel.
+///
+/// The timeline and the events have a box each. A large panel adds the summary above them, and a wide one the replicas.
+/// A low panel has no boxes, and loses the queues' heading, the events and the lanes in this order. The headline, up to
+/// three queues and what is still safe are always shown. No place depends on the events, so the picture does not jump.
+struct FailoverLayout: Hashable, Sendable {
+    let summary: Rect?
+    let timelineBox: Rect?
+    let header: Int
+    let ruler: Int?
+    let lanes: Range<Int>
+    let queueHead: Int?
+    let queues: Range<Int>
+    /// How many rows each queue takes: more of them make the bars taller.
+    let queueHeight: Int
+    let eventsBox: Rect?
+    /// The lines of the events, with a column for the mark of the selection.
+    let events: Rect
+    let replicas: Rect?
+    /// No rows if the summary says what is safe.
+    let safe: Rect
+
+    /// Columns of names, of the cells, and of the words at the right.
+    let label: Range<Int>
+    let cells: Range<Int>
+    let words: Range<Int>
+
+    /// Maximum height of the bars, rows.
+    private static let maxQueueHeight = 9
+    private static let summaryHeight = 5
+
+    init(_ size: Size, nodes: Int, queues wanted: Int, safe safeWanted: Int = 1, hasBars: Bool = true) {
+        let columns = size.columns
+        let (isBoxed, isLarge) = (size.rows >= 14, size.rows >= 32 && columns >= 100)
+        var room = size.rows
+        func allot(_ wish: Int) -> Int {
+            let taken = max(0, min(wish, room))
+            room -= taken
+            return taken
+        }
+        let (summaryRows, headerRows) = (allot(isLarge ? Self.summaryHeight : 0), allot(1))
+        var safeRows = allot(isLarge ? 0 : 1)
+        var queueRows = allot(min(3, wanted))
+        safeRows += allot(isLarge ? 0 : safeWanted - 1)
+        // The lower border of the timeline, and both borders of the events.
+        _ = allot(isBoxed ? 3 : 0)
+        var eventRows = allot(isBoxed ? 1 : 0)
+        let laneRows = room >= nodes ? allot(nodes) : 0
+        let rulerRows = laneRows > 0 ? allot(1) : 0
+        eventRows += allot(2 - eventRows)
+        let headRows = allot(1)
+        queueRows += allot(min(wanted, 5) - queueRows)
+        eventRows += allot(3)
+        queueRows += allot(wanted - queueRows)
+        eventRows += allot(isLarge ? 3 : 1)
+        let extra = hasBars && queueRows == wanted && wanted > 0 ? min(Self.maxQueueHeight - 1, room / wanted) : 0
+        queueHeight = 1 + extra
+        _ = allot(extra * wanted)
+        eventRows += allot(room)
+
+        var row = 0
+        func next(_ count: Int) -> Range<Int> {
+            defer { row += count }
+            return row..<row + count
+        }
+        func area(_ rows: Range<Int>, from first: Int = 0, to end: Int = columns) -> Rect {
+            Rect(column: first, row: rows.lowerBound, columns: end - first, rows: rows.count)
+        }
+        summary = isLarge ? area(next(summaryRows)) : nil
+        let top = next(headerRows).lowerBound
+        header = top
+        ruler = rulerRows > 0 ? next(1).lowerBound : nil
+        lanes = next(laneRows)
+        queueHead = headRows > 0 ? next(1).lowerBound : nil
+        queues = next(queueRows * queueHeight)
+        timelineBox = isBoxed ? area(top..<next(1).upperBound) : nil
+        let lower = next(eventRows + (isBoxed ? 2 : 0))
+        let replicasWidth = 30 + 11 * nodes
+        let split = isLarge && nodes > 0 && columns - replicasWidth >= 96 ? columns - replicasWidth : columns
+        eventsBox = isBoxed ? area(lower, to: split) : nil
+        events = eventsBox?.inset(columns: 1, rows: 1) ?? area(lower)
+        replicas = split < columns ? area(lower, from: split) : nil
+        safe = area(next(safeRows), from: 1, to: columns - 1)
+
+        let margin = isBoxed ? 2 : 1
+        let labelWidth = columns < 50 ? 10 : columns < 70 ? 13 : columns < 110 ? 18 : columns < 170 ? 26 : 34
+        let wordWidth = columns < 50 ? 8 : columns < 110 ? 12 : 14
+        label = margin..<margin + labelWidth
+        words = columns - margin - wordWidth..<columns - margin
+        cells = label.upperBound + 1..<max(label.upperBound + 2, words.lowerBound - 1)
+    }
+}

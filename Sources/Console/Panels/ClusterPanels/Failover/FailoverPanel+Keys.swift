@@ -1,0 +1,160 @@
+import WarrenRecording
+
+/// Injecting faults into a cluster, and watching it.
+extension PanelContext {
+    package var failover: FailoverPanel { self[FailoverPanel.self] }
+
+    func failoverTimeline(_ size: Size) -> FailoverTimeline {
+        failover.timeline(monitor, width: FailoverView.cellCount(size))
+    }
+
+    /// A node and its state, with its age if that is known: "warren2 down 7.0s", "rabbit@mq-2 silent >12s".
+    package func brief(_ node: ClusterNode) -> String {
+        let (log, name) = (monitor.clusterLog, "\(node.name) \(node.state == .crashed ? "down" : node.state.rawValue)")
+        guard let since = node.since, node.state != .running else { return name }
+        guard log.isPolled else { return "\(name) \(Figures.age(Duration(recorded: log.now - since)))" }
+        let isExact = node.notBefore.map { since - $0 < 3_000 } == true
+        return "\(name) \(isExact ? "" : ">")\(Figures.wholeAge(max(.zero, viewedAt - Duration(recorded: since))))"
+    }
+
+    // MARK: Faults
+
+    /// The node for a fault: the selected one, or on the Failover panel the one that the incident hit.
+    var faultTarget: String? {
+        if let node = target(as: { .node($0.name) }) { return node.name }
+        let incident = failover.frozen?.incident ?? monitor.clusterLog.incidents.last
+        guard let name = incident?.cause.node, panel == .failover else { return nil }
+        // If the lost node is up again, suggest the leader of the selected queue instead; the menu offers the others.
+        return monitor.cluster.nodes.contains { $0.name == name && !$0.isServing } ? name : leaderInFocus ?? name
+    }
+
+    /// The node that leads the selected queue: a fault there has the most effect.
+    private var leaderInFocus: String? {
+        let id = failover.target(monitor)
+        return monitor.clusterLog.queues.first { $0.id == id }?.leader
+    }
+
+    /// Asks for confirmation of the action that repairs a node.
+    func repair() -> [PanelEffect] {
+        let nodes = monitor.cluster.nodes
+        let links = (monitor.faults.value?.links ?? []).filter { $0.isCut || $0.slowMilliseconds > 0 }
+        let isFaulty = { (name: String) in
+            nodes.contains { $0.name == name && !$0.isServing } || links.contains { $0.between.contains(name) }
+        }
+        var name = faultTarget
+        if panel == .failover, name.map({ !isFaulty($0) }) ?? true { name = nodes.map(\.name).first(where: isFaulty) }
+        guard let name, let node = nodes.first(where: { $0.name == name }) else {
+            return [.note("restart: all nodes are up and all links work")]
+        }
+        let hasFaultyLink = links.contains { $0.between.contains(name) }
+        switch node.state {
+        case .paused: return [.confirm(.inject(.node(name, .resume)))]
+        case .running, .draining, .minority, .starting, .cutOff, .stray, .degraded, .unknown:
+            return [.confirm(.inject(.node(name, hasFaultyLink ? .heal : .restart)))]
+        case .crashed, .down, .stopped, .silent: return [.confirm(.inject(.node(name, .restart)))]
+        }
+    }
+
+    /// Opens the Failover panel when the user confirms a fault. The panel never opens by itself: it would receive keys
+    /// that were typed for another panel.
+    func showFailover(before fault: Fault) -> [PanelEffect] {
+        guard !fault.isRepair else { return [] }
+        return [FailoverPanel.change { $0.faultedNodes.formUnion(fault.nodes) }]
+            + (panel == .failover ? [] : [.show(.failover)])
+    }
+
+    /// The text for an incident: the queues that it hit, or else the node.
+    fileprivate func words(of incident: Incident) -> String {
+        let hit = monitor.clusterLog.events.filter { $0.at >= incident.at && $0.queue != nil }
+        func names(_ kind: ClusterTimeline.Event.Kind) -> (text: String, count: Int)? {
+            var names: [String] = []
+            for event in hit where event.kind == kind && !names.contains(event.subject) { names.append(event.subject) }
+            guard let first = names.first else { return nil }
+            let text = names.count == 1 ? first : "\(first) and \(names.count - 1) more of the watched queues"
+            return (text, names.count)
+        }
+        if let lost = names(.leaderLost) {
+            return "\(lost.text) lost \(lost.count == 1 ? "its leader" : "their leaders")"
+        }
+        if let gone = names(.unavailable) {
+            return "\(gone.text) \(gone.count == 1 ? "is" : "are") down with \(incident.cause.node)"
+        }
+        let state = monitor.clusterLog.nodes.first { $0.name == incident.cause.node }?.state
+        return "\(incident.cause.subject) \(incident.verb(state))"
+    }
+
+    /// "by you" or "on purpose" for an event that a fault caused; nil for any other event.
+    func injector(of event: ClusterTimeline.Event) -> String? {
+        guard event.isInjected else { return nil }
+        return failover.faultedNodes.contains(event.node) ? "by you" : "on purpose"
+    }
+
+}
+
+extension FailoverPanel {
+    /// Announces an incident in a status message, unless the Failover panel is open.
+    package mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect] {
+        let newest = state.monitor.clusterLog.incidents.last
+        guard let announced = announcedLoss else {
+            if !state.monitor.clusterLog.isEmpty { announcedLoss = newest?.at ?? -.infinity }
+            return []
+        }
+        // The recording began again and has another clock.
+        if (newest?.at ?? -.infinity) < announced { announcedLoss = newest?.at ?? -.infinity }
+        // The consequences of a node's incident arrive in later answers: update the status message while it is on the screen.
+        let isShown = lossStatus != nil && state.status == lossStatus
+        guard let newest, !state.showsPast, newest.at > announced || isShown else { return [] }
+        announcedLoss = newest.at
+        guard state.panel != .failover else {
+            lossStatus = nil
+            return isShown ? [.status(nil)] : []
+        }
+        lossStatus = StatusMessage(
+            outcome: .failed, text: "\(state.words(of: newest)): press \(state.keyName(opening: .failover))")
+        return lossStatus == state.status ? [] : [.status(lossStatus)]
+    }
+
+    package mutating func perform(_ action: Action, _ state: any PanelContext) -> [PanelEffect]? {
+        switch action {
+        case .up, .down, .pageUp, .pageDown, .first, .last: move(action, state)
+        case .nextPane, .previousPane: part = part == .queues ? .events : .queues
+        case .back where part == .events && !state.hasWaitingBulk && !state.showsPast: part = .queues
+        case .open where part == .events: return openEvent(state)
+        case .past, .future, .pause:
+            return state.showsPast || state.monitor.isPaused ? nil : [.note(turnTimeline(action, state))]
+        default: return nil
+        }
+        return []
+    }
+
+    private mutating func move(_ action: Action, _ state: any PanelContext) {
+        let timeline = state.failoverTimeline(state.panelSize)
+        let rows = FailoverView.shownRows(rows(state.monitor), state)
+        let height = FailoverView.layout(state, FailoverView.body(state, state.panelSize).size, timeline, rows.count)
+            .events.rows
+        // There are few queues, so the page keys move in the events.
+        if action == .pageUp || action == .pageDown { part = .events }
+        move(by: action.step?.lines(height: height) ?? 0, state.monitor, events: timeline.events, height: height)
+    }
+
+    /// Stops the timeline, continues it, or goes back or forward in it. Returns the status message.
+    private mutating func turnTimeline(_ action: Action, _ state: any PanelContext) -> String {
+        let keys =
+            "\(state.keyName(of: .past)) earlier, \(state.keyName(of: .future)) later, \(state.keyName(of: .pause)) live"
+        guard action != .pause else { return toggleFrozen(state.monitor) ? "Paused. \(keys)" : "Live again" }
+        let moved = step(action == .past ? -1 : 1, state.monitor, width: FailoverView.cellCount(state.panelSize))
+        return moved ? keys : action == .past ? "No older data" : "Already live"
+    }
+
+    /// Opens the object of the selected event. For an incident it shows the timeline around it.
+    private mutating func openEvent(_ state: any PanelContext) -> [PanelEffect] {
+        let events = state.failoverTimeline(state.panelSize).events
+        guard !events.isEmpty else { return [] }
+        let event = events[place(in: events)].event
+        if let incident = recording(state.monitor).incidents.first(where: { $0.cause == event }) {
+            show(incident, state.monitor)
+            return [.note("Showing this failure. \(state.keyName(of: .pause)) live")]
+        }
+        return [.open(event.queue.map { .queue(QueueID(vhost: event.vhost ?? "/", name: $0)) } ?? .node(event.node))]
+    }
+}

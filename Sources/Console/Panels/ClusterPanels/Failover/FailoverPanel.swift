@@ -1,0 +1,277 @@
+import WarrenRecording
+
+/// The failover timeline of the cluster.
+package struct FailoverPanel: BackgroundPanel {
+    package static let title = PanelTitle(tab: "Failover", key: "7", summary: "what happens when a node fails")
+    package static let polls: Set<Resource> = [.faults, .timeline, .leadership]
+    package static let noTarget = "no queue is selected"
+    package static let actions = PanelActions(both: [
+        .nextPane, .previousPane, .faultMenu, .restartNode, .watch, .probe,
+    ])
+
+    package init() {}
+
+    package static func freshness(_ state: any PanelContext) -> Freshness {
+        let monitor = state.monitor
+        var freshness =
+            monitor.recordsTimeline ? Freshness(monitor.timeline) : Freshness(monitor.leadership)
+        // The panel shows the error itself.
+        freshness.error = nil
+        return freshness
+    }
+
+    package static func refusal(_ state: any PanelContext) -> EndpointError? {
+        state.monitor.recordsTimeline
+            ? state.monitor.timeline.refusal : state.monitor.listedNodes.refusal ?? state.monitor.leadership.refusal
+    }
+
+    package static func write(_ state: any PanelContext, to document: inout SnapshotDocument) {
+        document.add("failover", FailoverReport(state.monitor.clusterLog))
+        document.add("timeline", state.monitor.timeline.value)
+        document.add("faults", answer: state.monitor.faults)
+        document.add("nodes", answer: state.monitor.nodes)
+        document.miss("queues", state.monitor.hidden(from: .queues))
+    }
+
+    package static func draw(_ state: any PanelContext, _ canvas: inout Canvas) { FailoverView.draw(state, &canvas) }
+
+    package static func target(_ state: any PanelContext) -> ObjectRef? {
+        state.failover.target(state.monitor).map(ObjectRef.queue)
+    }
+
+    package mutating func afterAnswer(_ state: any PanelContext, hasSameLists: Bool) {
+        guard !state.showsPast else { return lookBack(state.monitor) }
+        let isAtRest = state.panel == .failover && state.dialog == nil && part == .queues
+        update(state.monitor, width: FailoverView.cellCount(state.panelSize), at: state.now, isAtRest: isAtRest)
+    }
+
+    /// The part in which the arrow keys move.
+    package enum Part: Hashable, Sendable { case queues, events }
+
+    /// How long the picture of a failure stays on the screen after its last change, before live data returns.
+    static let holdTime = Duration.seconds(30)
+
+    /// A timeline that is held. Its figures and events go on.
+    package struct Frozen: Sendable {
+        /// The recording at the time of freezing, continued since then.
+        package var recording: ClusterLog
+        /// The incident that it shows; nil for the last seconds before it froze.
+        var incident: Incident?
+        /// How far the window was moved, milliseconds; negative if earlier.
+        var shift = 0.0
+        /// Whether it froze automatically, after it had shown the whole incident: then it follows a repair, and a new incident
+        /// or ``FailoverPanel/holdTime`` ends it.
+        var isAutomatic: Bool
+        /// False if the user has asked for the incident itself.
+        var showsRepair = true
+    }
+
+    /// A queue that is watched, or could be.
+    package struct Row: Hashable, Sendable {
+        package var id: QueueID
+        package var type: String
+        var isWatched: Bool
+    }
+
+    /// The nodes into which this console injected faults.
+    var faultedNodes: Set<String> = []
+    /// Time of the newest incident that was announced, or that happened before the console started; nil before the first
+    /// answer.
+    var announcedLoss: Double?
+    /// The status message that announced it.
+    package var lossStatus: StatusMessage?
+    package var part = Part.queues
+    /// The selected queue: the lanes show its leader and followers.
+    package private(set) var selection: QueueID?
+    /// The event that is selected; nil for the first.
+    private var event: ClusterTimeline.Event?
+    private var eventsTop = 0
+
+    package private(set) var frozen: Frozen?
+    /// Time of the incident that the user has left for the live view.
+    private var seenLoss: Double?
+    /// Time of the newest incident or repair, and since when its picture has rested on the screen.
+    private var rest: (change: Double, since: Duration)?
+    /// Whether the picture of that change has had its time.
+    private var hasExpired = false
+
+    /// The recording that is drawn.
+    package func recording(_ monitor: MonitorState) -> ClusterLog { frozen?.recording ?? monitor.clusterLog }
+
+    /// The incident that is drawn unless a timeline is held; nil for live data.
+    private func dueLoss(_ recording: ClusterLog) -> Incident? {
+        recording.incidents.last.flatMap { $0.at == seenLoss || hasExpired ? nil : $0 }
+    }
+
+    /// The time until live data returns by itself; nil if the user has chosen what is shown.
+    func timeUntilLive(at now: Duration) -> Duration? {
+        guard frozen?.isAutomatic != false, let rest else { return nil }
+        return max(.zero, Self.holdTime - (now - rest.since))
+    }
+
+    /// The timeline to draw: the frozen one, or that of the current recording.
+    package func timeline(_ monitor: MonitorState, width: Int) -> FailoverTimeline {
+        let recording = recording(monitor)
+        return FailoverTimeline(
+            recording, width: width, incident: frozen?.incident,
+            isLive: frozen.map { $0.incident == nil } ?? (dueLoss(recording) == nil),
+            focus: selection, shift: frozen?.shift ?? 0, showsRepair: frozen?.showsRepair ?? true)
+    }
+
+    /// The watched queues, those that were down first; then the others.
+    package func rows(_ monitor: MonitorState) -> [Row] {
+        let recording = recording(monitor)
+        let incident = frozen?.incident ?? recording.incidents.last
+        let down = Set(recording.queues.filter { recording.wasDown($0, after: incident) }.map(\.id))
+        let queues =
+            recording.queues.filter { down.contains($0.id) } + recording.queues.filter { !down.contains($0.id) }
+        let recorded = queues.map { Row(id: $0.id, type: $0.type.rawValue, isWatched: monitor.watched.contains($0.id)) }
+        let listed = monitor.queues.value?.items ?? []
+        func type(_ id: QueueID) -> String { listed.first { $0.id == id }?.failoverType ?? "" }
+        let coming = monitor.watched.filter { id in !recorded.contains { $0.id == id } }
+            .map { Row(id: $0, type: type($0), isWatched: true) }
+        let others = listed.filter { queue in
+            !monitor.watched.contains(queue.id) && !recorded.contains { $0.id == queue.id }
+        }.map { Row(id: $0.id, type: $0.failoverType, isWatched: false) }
+        return recorded + coming + others
+    }
+
+    // MARK: Updates
+
+    /// Updates the panel from the monitor. A frozen timeline is continued; a moving one freezes once it has shown the
+    /// whole incident, so that its confirms are kept. `isAtRest`: the picture is on the screen, and the user is not busy
+    /// with a dialog or the events.
+    package mutating func update(_ monitor: MonitorState, width: Int, at now: Duration, isAtRest: Bool) {
+        let recording = monitor.clusterLog
+        if let selected = selection, !rows(monitor).contains(where: { $0.id == selected }) { selection = nil }
+        frozen?.recording.follow(recording)
+        // The clock went back: this is another cluster, or it restarted. The frozen timeline does not belong to it.
+        if recording.now < (frozen?.recording.now ?? 0) { frozen = nil }
+        guard let newest = recording.incidents.last else { return }
+        let change = recording.repair(after: newest)?.upperBound ?? newest.at
+        if rest?.change != change {
+            hasExpired = false
+            // The held recording may end before a late repair.
+            if frozen?.isAutomatic == true,
+                frozen?.incident?.at != newest.at || change - newest.at > Incident.repairSpan
+            {
+                frozen = nil
+            }
+        }
+        if rest?.change != change || !isAtRest { rest = (change, now) }
+        if timeUntilLive(at: now) == .zero { (frozen, hasExpired) = (nil, true) }
+        guard frozen == nil, let incident = dueLoss(recording) else { return }
+        let timeline = self.timeline(monitor, width: width)
+        guard recording.now >= timeline.window.end else { return }
+        if timeline.hasRecovered || recording.now - incident.at > FailoverWindow.after {
+            frozen = Frozen(recording: recording, incident: incident, isAutomatic: true)
+        }
+    }
+
+    /// An earlier state shows its last incident for as long as it has the confirms of that time.
+    mutating func lookBack(_ monitor: MonitorState) {
+        let recording = monitor.clusterLog
+        (frozen, rest) = (nil, nil)
+        hasExpired = recording.incidents.last.map { recording.now - $0.at > 55_000 } == true
+    }
+
+    // MARK: Time
+
+    /// Freezes the timeline, or returns to the live view; returns whether it is frozen now.
+    mutating func toggleFrozen(_ monitor: MonitorState) -> Bool {
+        guard frozen == nil, dueLoss(monitor.clusterLog) == nil else {
+            seenLoss = monitor.clusterLog.incidents.last?.at
+            frozen = nil
+            return false
+        }
+        freeze(monitor)
+        return true
+    }
+
+    private mutating func freeze(_ monitor: MonitorState) {
+        frozen = Frozen(recording: monitor.clusterLog, incident: dueLoss(monitor.clusterLog), isAutomatic: false)
+    }
+
+    /// Moves the window by half its width, earlier or later; returns whether there is anything to show.
+    package mutating func step(_ step: Int, _ monitor: MonitorState, width: Int) -> Bool {
+        let wasMoving = frozen == nil
+        if wasMoving {
+            guard step < 0, !monitor.clusterLog.isEmpty else { return false }
+            freeze(monitor)
+        }
+        guard let now = frozen else { return false }
+        let window = timeline(monitor, width: width).window
+        let shift = now.shift + Double(step) * window.cell * Double(max(1, window.count / 2))
+        let moved = window.moved(by: shift - now.shift)
+        guard moved.start < now.recording.now, moved.end > now.recording.now - FailoverPanel.reach else {
+            if wasMoving { frozen = nil }
+            return false
+        }
+        frozen?.shift = shift
+        frozen?.isAutomatic = false
+        return true
+    }
+
+    /// How far back the window can be moved, milliseconds.
+    private static let reach = Double(ClusterTimeline.secondsMax) * 1_000
+
+    package mutating func show(_ incident: Incident, _ monitor: MonitorState) {
+        frozen = Frozen(recording: recording(monitor), incident: incident, isAutomatic: false, showsRepair: false)
+    }
+
+    // MARK: Moving
+
+    package mutating func move(
+        by step: Int, _ monitor: MonitorState, events: [FailoverTimeline.EventLine], height: Int
+    ) {
+        switch part {
+        case .queues:
+            let rows = rows(monitor)
+            guard !rows.isEmpty else { return }
+            let selected = target(monitor)
+            let here = rows.firstIndex { $0.id == selected } ?? 0
+            let place = min(max(0, here.addingReportingOverflow(step).partialValue), rows.count - 1)
+            selection = rows[place].id
+        case .events:
+            guard !events.isEmpty else { return }
+            let wanted = place(in: events).addingReportingOverflow(step).partialValue
+            event = events[min(max(0, wanted), events.count - 1)].event
+            eventsTop = top(of: events, height: height)
+        }
+    }
+
+    /// The index of the selected event.
+    package func place(in events: [FailoverTimeline.EventLine]) -> Int {
+        guard let event else { return 0 }
+        // A later answer may change the text of an event, so compare without it.
+        return events.firstIndex {
+            ($0.event.at, $0.event.kind) == (event.at, event.kind) && $0.subject == event.subject
+        } ?? 0
+    }
+
+    /// The first event that is shown while one is selected.
+    package func top(of events: [FailoverTimeline.EventLine], height: Int) -> Int {
+        let place = place(in: events)
+        return min(max(place - max(0, height - 1), min(eventsTop, place)), max(0, events.count - height))
+    }
+
+    package mutating func select(_ id: QueueID) { selection = id }
+
+    /// The queue that actions are about.
+    package func target(_ monitor: MonitorState) -> QueueID? {
+        selection ?? recording(monitor).defaultFocus?.id ?? rows(monitor).first?.id
+    }
+
+    /// The watched queues after the selected one was added or removed; nil if the user has added the maximum already.
+    func toggled(_ monitor: MonitorState) -> [QueueID]? {
+        guard let id = target(monitor) else { return nil }
+        if monitor.watched.contains(id) { return monitor.watched.filter { $0 != id } }
+        guard monitor.watchedByUser.count < ClusterTimeline.watchedMax else { return nil }
+        return monitor.watched + [id]
+    }
+}
+
+extension QueueInfo {
+    /// What the Failover panel calls its type.
+    var failoverType: String { shownType?.rawValue ?? "" }
+}

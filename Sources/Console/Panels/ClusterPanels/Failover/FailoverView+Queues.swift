@@ -1,0 +1,167 @@
+import WarrenDrillModel
+import WarrenReports
+
+/// The watched queues: the confirms in each cell, and the outage.
+extension FailoverView {
+    static func drawQueueHead(
+        _ rows: [FailoverPanel.Row], hidden: Int, _ timeline: FailoverTimeline, _ layout: FailoverLayout,
+        _ state: any PanelContext, row: Int, _ canvas: inout Canvas
+    ) {
+        let watched = rows.count(where: \.isWatched)
+        let measures = timeline.queues.contains(where: \.isMeasured)
+        let isPolled = !state.monitor.recordsTimeline
+        var text = "Confirms of \(watched == rows.count ? "\(watched)" : "\(watched) of \(rows.count)") queues"
+        if watched == 1, rows.count == 1 { text = "Confirms" }
+        if isPolled, !measures {
+            text = "leaders, polled every \(FailoverWords.span(timeline.precision))"
+            if state.monitor.probe == nil { text += "; confirms are not measured here" }
+        }
+        if isPolled, !measures, state.monitor.probe?.hasEnded != false, state.refusal(of: .probe) == nil {
+            text = "confirms are not measured; \(state.keyName(of: .probe)) starts a probe"
+        }
+        let columns = canvas.size.columns
+        if layout.timelineBox != nil {
+            let line = "├" + String(repeating: "─", count: max(0, columns - 2)) + "┤"
+            canvas.put(line, state.failover.part == .queues ? .focusBorder : .border, column: 0, row: row)
+        }
+        let start = layout.timelineBox == nil ? 0 : 2
+        let pen = start + canvas.put(" \(TextWidth.cutEnd(text, columns - 6)) ", .header, column: start, row: row)
+        let note = hidden > 0 ? " \(hidden) not shown " : measures ? " each at its own scale " : ""
+        if pen + TextWidth.of(note) + 2 < columns { canvas.put(note, .dim, endingAt: columns - 2, row: row) }
+    }
+
+    static func drawQueues(
+        _ rows: [FailoverPanel.Row], _ timeline: FailoverTimeline, _ layout: FailoverLayout, _ state: any PanelContext,
+        _ canvas: inout Canvas
+    ) {
+        guard !rows.isEmpty else { return }
+        let target = state.failover.target(state.monitor)
+        let selected = rows.firstIndex { $0.id == target }
+        let top = TableWidget.offset(
+            previous: 0, selected: selected ?? 0, visible: max(1, layout.queues.count / layout.queueHeight),
+            count: rows.count)
+        let height = layout.queueHeight
+        let lines = stride(from: layout.queues.lowerBound + height - 1, to: layout.queues.upperBound, by: height)
+        for (row, line) in zip(rows.dropFirst(top), lines) {
+            draw(row, isSelected: row.id == target, timeline, layout, state, row: line, &canvas)
+        }
+    }
+
+    private static func draw(
+        _ row: FailoverPanel.Row, isSelected: Bool, _ timeline: FailoverTimeline, _ layout: FailoverLayout,
+        _ state: any PanelContext, row line: Int, _ canvas: inout Canvas
+    ) {
+        if isSelected, !state.isSnapshot {
+            canvas.put(state.failover.part == .queues ? ">" : " ", .key, column: layout.label.lowerBound - 1, row: line)
+        }
+        let seen = timeline.queues.first { $0.id == row.id }
+        let look: ThemeRole =
+            seen?.wasDown == true ? .critical : isSelected && !state.isSnapshot ? .title : row.isWatched ? .text : .dim
+        drawName(row, look, layout, row: line, &canvas)
+        guard let seen else {
+            let text = row.isWatched ? "waiting for the first answer …" : "not watched"
+            canvas.put(
+                TextWidth.cutEnd(text, layout.cells.count), .dim, column: layout.cells.lowerBound, row: line)
+            return
+        }
+        drawCells(seen, timeline.window, layout, state, row: line, &canvas)
+        let (word, role) = word(seen, timeline, width: layout.words.count)
+        canvas.put(word, state.showsOldFigures ? .stale : role, endingAt: layout.words.upperBound, row: line)
+    }
+
+    private static func drawName(
+        _ row: FailoverPanel.Row, _ role: ThemeRole, _ layout: FailoverLayout, row line: Int, _ canvas: inout Canvas
+    ) {
+        let isNarrow = layout.label.count < 18
+        let type = isNarrow ? String(row.type.prefix(1)).uppercased() : row.type
+        let room = layout.label.count - (type.isEmpty ? 0 : TextWidth.of(type) + 1)
+        let name = TextWidth.cutMiddle(row.id.name, max(4, room))
+        let pen = layout.label.lowerBound + canvas.put(name, role, column: layout.label.lowerBound, row: line)
+        canvas.put(type, .dim, column: pen + 1, row: line, width: max(0, layout.label.upperBound - pen - 1))
+    }
+
+    /// The sign of a cell without confirms. In ASCII, light shades and low bars have the same sign, so another one is
+    /// used.
+    static func gapSign(_ glyphs: GlyphSet) -> Character { glyphs == .ascii ? "!" : "░" }
+
+    private static func drawCells(
+        _ seen: FailoverTimeline.QueueLine, _ window: FailoverWindow, _ layout: FailoverLayout,
+        _ state: any PanelContext,
+        row line: Int, _ canvas: inout Canvas
+    ) {
+        let area = Rect(
+            column: layout.cells.lowerBound, row: line - layout.queueHeight + 1, columns: layout.cells.count,
+            rows: layout.queueHeight)
+        func mark(_ places: some Sequence<Int>, _ sign: Character, _ role: ThemeRole) {
+            for place in places {
+                for row in area.row...line { canvas.put(String(sign), role, column: area.column + place, row: row) }
+            }
+        }
+        let leaderless = seen.leaderless.indices.filter { seen.leaderless[$0] == true }
+        if seen.isMeasured {
+            let values = seen.confirms.map { $0.map { Double($0) * 1_000 / window.cell } }
+            // Room above the bars keeps the queues apart.
+            let chart = FilledChart(
+                values, state.showsOldFigures ? .stale : .confirm,
+                top: FilledChart.roundTop(of: values.map { $0.map { $0 * 1.2 } }))
+            chart.draw(in: area, &canvas)
+            if area.rows > 2, chart.top > 1 {
+                canvas.put(Figures.scale(chart.top) + "/s", .dim, endingAt: layout.label.upperBound, row: area.row)
+            }
+            // An outage that is shorter than a cell still takes one.
+            let short = seen.outage.gap.flatMap { window.place(of: ($0.from + ($0.to ?? $0.from)) / 2) }.map {
+                $0..<$0 + 1
+            }
+            mark(seen.gap ?? short ?? 0..<0, gapSign(state.glyphs), seen.outage.isOver ? .warning : .critical)
+        } else {
+            for place in seen.leaderless.indices where seen.leaderless[place] == false {
+                canvas.put("─", .dim, column: area.column + place, row: line)
+            }
+            mark(leaderless, gapSign(state.glyphs), seen.leader == nil ? .critical : .warning)
+        }
+        // Also a queue without publishers: its confirms show no gap.
+        if seen.wasDown { mark(leaderless, "×", .critical) }
+    }
+
+    private static func word(
+        _ seen: FailoverTimeline.QueueLine, _ timeline: FailoverTimeline, width: Int
+    ) -> (String, ThemeRole) {
+        if seen.isLeaderUnknown { return ("unknown", .warning) }
+        if seen.wasDown, !seen.isInMinority, seen.leader == nil || !timeline.isLive {
+            guard let time = FailoverWords.downTime(seen, precision: timeline.precision) else {
+                return ("down", .critical)
+            }
+            return (TextWidth.of(time) + 5 <= width ? "down " + time : time, .critical)
+        }
+        if seen.isInMinority, seen.outage.isOver { return ("minority", .critical) }
+        guard seen.isMeasured else { return (FailoverWords.leadership(seen), seen.leadershipRole) }
+        if timeline.isLive, seen.outage.isOver {
+            // Confirms per second, over the time that is shown.
+            let known = seen.confirms.compactMap { $0 }
+            guard !known.isEmpty else { return (Figures.notProvided, .dim) }
+            let seconds = Double(known.count) * timeline.window.cell / 1_000
+            return (Figures.rate(known.reduce(0.0) { $0 + Double($1) } / seconds) + "/s", .text)
+        }
+        return (FailoverWords.outage(seen), seen.outageRole)
+    }
+
+    /// Explains the signs in the lower border, up to the column `end`.
+    static func drawLegend(
+        _ timeline: FailoverTimeline, _ state: any PanelContext, row: Int, end: Int, _ canvas: inout Canvas
+    ) {
+        let focus = timeline.focus.map { TextWidth.cutMiddle($0.name, 18) } ?? "nothing"
+        let gap = timeline.queues.contains(where: \.isMeasured) ? "outage" : "possibly no leader"
+        let phases: [(NodeLane.Phase, String)] = [
+            (.down, "down"), (.leader, "leads \(focus)"), (.follower, "follows"), (.starting, "starts"),
+            (.cutOff, "cut off"), (.minority, "minority"),
+        ]
+        var pen = 2
+        for (sign, role, meaning) in [(gapSign(state.glyphs), ThemeRole.warning, gap)]
+            + phases.map({ ($0.look.sign, $0.look.role, $1) })
+        {
+            guard pen + 4 + TextWidth.of(meaning) <= end else { return }
+            pen += canvas.put(" \(sign)", role, column: pen, row: row)
+            pen += canvas.put(" \(meaning) ", .dim, column: pen, row: row)
+        }
+    }
+}

@@ -1,0 +1,107 @@
+/// The boxes that a large screen adds: messages, outage, safety and replicas.
+extension FailoverView {
+    typealias Figure = (label: String, value: String, role: ThemeRole)
+
+    static func drawSummary(
+        _ timeline: FailoverTimeline, _ state: any PanelContext, in area: Rect, _ canvas: inout Canvas
+    ) {
+        let (first, second) = (area.columns / 4, area.columns * 3 / 5)
+        func part(_ from: Int, _ to: Int) -> Rect {
+            Rect(column: from, row: area.row, columns: to - from, rows: area.rows)
+        }
+        let source = timeline.clients == nil ? "not counted here" : nil
+        canvas.draw(TitledBox("Messages", note: source), in: part(0, first)) { put(counts(timeline), &$0) }
+        canvas.draw(TitledBox("Outage"), in: part(first, second)) { put(outages(timeline), &$0) }
+        canvas.draw(TitledBox("Safety"), in: part(second, area.columns)) { drawSafe(state, &$0) }
+    }
+
+    /// The confirmed, lost and duplicated messages of Warren's own clients.
+    static func counts(_ timeline: FailoverTimeline) -> [Figure] {
+        func figure(_ label: String, _ count: Int?, none: ThemeRole, some: ThemeRole) -> Figure {
+            count.map { (label, $0.grouped, $0 > 0 ? some : none) } ?? (label, Figures.notProvided, .dim)
+        }
+        let clients = timeline.clients
+        return [
+            figure("confirmed", clients?.confirmed, none: .text, some: .text),
+            figure("LOST", clients?.lost, none: .good, some: .critical),
+            figure("duplicated", clients?.duplicated, none: .text, some: .warning),
+        ]
+    }
+
+    /// The watched queues by what the incident did to them.
+    private static func outages(_ timeline: FailoverTimeline) -> [Figure] {
+        func figure(_ label: String, _ queues: [FailoverTimeline.QueueLine], _ role: ThemeRole, else none: String)
+            -> Figure
+        {
+            queues.isEmpty ? (label, none, .dim) : (label, queues.map(\.id.name).joined(separator: ", "), role)
+        }
+        func isDown(_ queue: FailoverTimeline.QueueLine) -> Bool { queue.wasDown || queue.isInMinority }
+        let (down, others) = (timeline.queues.filter(isDown), timeline.queues.filter { !isDown($0) })
+        let isBack = !down.isEmpty && down.allSatisfy { $0.leader != nil }
+        let waited = others.filter { $0.outage.gap != nil || $0.leaderlessTime != nil }
+        let isMeasured = !others.contains { $0.outage == .notMeasured }
+        let none = timeline.incident == nil ? Figures.notProvided : isMeasured ? "none" : "not measured"
+        return [
+            figure(isBack ? "was down" : "down", down, .critical, else: "none"),
+            figure("waited", waited, .warning, else: none),
+            figure("no gap", others.filter { $0.outage == .none }, .good, else: none),
+        ]
+    }
+
+    private static func put(_ figures: [Figure], _ canvas: inout Canvas) {
+        let start = (figures.map { TextWidth.of($0.label) }.max() ?? 0) + 2
+        for (row, figure) in figures.enumerated() {
+            canvas.put(figure.label, .dim, column: 0, row: row)
+            canvas.put(
+                TextWidth.cutEnd(figure.value, canvas.size.columns - start), figure.role, column: start, row: row)
+        }
+    }
+
+    /// Draws what each node is for each queue now.
+    static func drawReplicas(
+        _ rows: [FailoverPanel.Row], _ state: any PanelContext, in area: Rect, _ canvas: inout Canvas
+    ) {
+        let recording = state.monitor.clusterLog
+        let shown = rows.prefix(max(0, TitledBox.inside(area).rows - 1))
+        let note = shown.count < rows.count ? "\(shown.count) of \(rows.count) queues" : nil
+        canvas.draw(TitledBox("Replicas", note: note), in: area) { canvas in
+            let width = 11
+            let start = canvas.size.columns - width * recording.nodes.count + 1
+            canvas.put("QUEUE", .header, column: 0, row: 0)
+            for (place, node) in recording.nodes.enumerated() {
+                let name = TextWidth.cutMiddle(state.nodeNames.fit(node.name, width - 1), width - 1)
+                canvas.put(name, .header, column: start + place * width, row: 0)
+            }
+            for (line, row) in zip(1..., shown) {
+                canvas.put(TextWidth.cutMiddle(row.id.name, start - 1), .text, column: 0, row: line)
+                let placement = placement(of: row.id, state.monitor)
+                for (place, node) in recording.nodes.enumerated() where placement.members.contains(node.name) {
+                    let (word, role): (String, ThemeRole) =
+                        if node.state == .unknown {
+                            ("? unknown", .warning)
+                        } else if !node.state.isServing || !placement.online.contains(node.name) {
+                            ("× offline", .critical)
+                        } else if node.name == placement.leader {
+                            ("● leader", .good)
+                        } else {
+                            ("○ follower", .text)
+                        }
+                    canvas.put(word, state.showsOldFigures ? .stale : role, column: start + place * width, row: line)
+                }
+            }
+        }
+    }
+
+    /// The nodes of a queue: from the recording, which is fresher, or else from the list of queues.
+    private static func placement(
+        of id: QueueID, _ monitor: MonitorState
+    ) -> (leader: String?, members: [String], online: [String]) {
+        if let queue = monitor.clusterLog.queues.first(where: { $0.id == id }) {
+            return (queue.leader, queue.members, queue.online)
+        }
+        guard let queue = monitor.queues.value?.items.first(where: { $0.id == id }) else { return (nil, [], []) }
+        let leader = queue.leader ?? queue.node
+        let members = queue.members ?? [leader].compactMap { $0 } + (queue.mirrors ?? [])
+        return (leader, members, queue.online ?? members)
+    }
+}

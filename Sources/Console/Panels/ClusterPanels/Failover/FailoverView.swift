@@ -1,0 +1,234 @@
+import WarrenRecording
+import WarrenReports
+
+/// Draws the timeline of an incident, to the hundredth of a second: leaders, confirms, events, and what is still safe.
+enum FailoverView {
+    static func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
+        if let error = FailoverPanel.refusal(state), error.isRefusal {
+            return canvas.draw(TitledBox("Failover"), in: Rect(canvas.size)) { put(error.message, .critical, &$0) }
+        }
+        let body = body(state, canvas.size)
+        if body.row > 0 { canvas.draw(in: Rect(canvas.size).top(body.row)) { ClusterStrip.draw(state, &$0) } }
+        canvas.draw(in: body) { drawBody(state, &$0) }
+    }
+
+    /// The area under the ``ClusterStrip``.
+    static func body(_ state: any PanelContext, _ size: Size) -> Rect {
+        let top = ClusterStrip.height(state, size)
+        return Rect(column: 0, row: top, columns: size.columns, rows: size.rows - top)
+    }
+
+    private static func drawBody(_ state: any PanelContext, _ canvas: inout Canvas) {
+        let rows = state.failover.rows(state.monitor)
+        let shown = shownRows(rows, state)
+        let timeline = state.failoverTimeline(canvas.size)
+        let layout = layout(state, canvas.size, timeline, shown.count)
+        if let area = layout.summary { drawSummary(timeline, state, in: area, &canvas) }
+        if let area = layout.timelineBox {
+            let mode = mode(timeline, state)
+            TitledBox("", note: mode, isFocused: state.failover.part == .queues).drawBorder(in: area, &canvas)
+            let end = area.endColumn - 4 - TextWidth.of(mode ?? "")
+            drawLegend(timeline, state, row: area.endRow - 1, end: end, &canvas)
+        }
+        drawHeader(timeline, layout, state, &canvas)
+        if let row = layout.ruler { drawRuler(timeline, layout, row: row, &canvas) }
+        for (lane, row) in zip(timeline.lanes, layout.lanes) {
+            drawLane(lane, timeline, layout, state, row: row, &canvas)
+        }
+        if let row = layout.queueHead {
+            let hidden = shown.count - layout.queues.count / layout.queueHeight
+            drawQueueHead(rows, hidden: hidden, timeline, layout, state, row: row, &canvas)
+        }
+        drawQueues(shown, timeline, layout, state, &canvas)
+        FailoverEventsView.draw(timeline, layout, state, &canvas)
+        if let area = layout.replicas { drawReplicas(rows, state, in: area, &canvas) }
+        if layout.safe.rows > 0 { canvas.draw(in: layout.safe) { drawSafe(state, &$0) } }
+    }
+
+    /// The layout at a size.
+    static func layout(
+        _ state: any PanelContext, _ size: Size, _ timeline: FailoverTimeline, _ queues: Int
+    ) -> FailoverLayout {
+        let safe = TextWidth.wrap(StillSafe(state.monitor.clusterLog).shortSentence, size.columns - 2, limit: 2)
+        return FailoverLayout(
+            size, nodes: timeline.lanes.count, queues: queues, safe: max(1, safe.count),
+            hasBars: timeline.queues.contains(where: \.isMeasured))
+    }
+
+    /// Writes a text from the top of a canvas. The last line ends in "…" if the rows are too few.
+    static func put(_ text: String, _ role: ThemeRole, _ canvas: inout Canvas) {
+        let (width, rows) = (canvas.size.columns, canvas.size.rows)
+        let lines = TextWidth.wrap(text, width, limit: rows + 1)
+        for (row, line) in lines.prefix(rows).enumerated() {
+            let isCut = row == rows - 1 && lines.count > rows
+            canvas.put(isCut ? TextWidth.cutEnd(line + " …", width) : line, role, column: 0, row: row)
+        }
+    }
+
+    /// Which time the picture shows if not the present, and how the present returns.
+    private static func mode(_ timeline: FailoverTimeline, _ state: any PanelContext) -> String? {
+        guard !state.isSnapshot, !state.showsPast, !timeline.isLive || state.failover.frozen != nil else {
+            return nil
+        }
+        let key = state.keyName(of: .pause)
+        guard let time = state.failover.timeUntilLive(at: state.now) else { return "paused; \(key) live" }
+        return "live in \(Int((time / .seconds(1)).rounded(.up)))s, or \(key)"
+    }
+
+    /// How many cells fit at a size.
+    static func cellCount(_ size: Size) -> Int { FailoverLayout(size, nodes: 0, queues: 0).cells.count }
+
+    /// The watched queues; all queues if the selected one is not watched, or none is.
+    static func shownRows(_ rows: [FailoverPanel.Row], _ state: any PanelContext) -> [FailoverPanel.Row] {
+        let watched = rows.filter(\.isWatched)
+        guard let selected = state.failover.selection, !watched.contains(where: { $0.id == selected }),
+            rows.contains(where: { $0.id == selected })
+        else { return watched.isEmpty ? rows : watched }
+        return rows
+    }
+
+    // MARK: Header and safety
+
+    /// Draws what has happened, in the upper border of the timeline. Without the boxes of the summary the counts of
+    /// messages follow.
+    private static func drawHeader(
+        _ timeline: FailoverTimeline, _ layout: FailoverLayout, _ state: any PanelContext, _ canvas: inout Canvas
+    ) {
+        let isBoxed = layout.timelineBox != nil
+        let width = canvas.size.columns - (isBoxed ? 5 : 2)
+        var pieces = [headline(timeline, state, width: width)]
+        if timeline.incident != nil, layout.summary == nil {
+            pieces += counts(timeline).map { ("\($0.label) \($0.value)", $0.role) }
+        }
+        // The number of lost messages always stays. The other numbers are removed first, then the headline is cut.
+        func excess() -> Int { pieces.reduce(-2) { $0 + TextWidth.of($1.text) + 2 } - width }
+        if excess() > 0, pieces.count == 4 { pieces.remove(at: 1) }
+        if excess() > 0, pieces.count == 3 { pieces.removeLast() }
+        pieces[0].text = TextWidth.cutEnd(pieces[0].text, max(1, TextWidth.of(pieces[0].text) - excess()))
+        var pen = isBoxed ? 2 : 0
+        for (text, role) in pieces { pen += canvas.put(" \(text) ", role, column: pen, row: layout.header) }
+    }
+
+    private static func headline(
+        _ timeline: FailoverTimeline, _ state: any PanelContext, width: Int
+    ) -> (text: String, role: ThemeRole) {
+        guard let incident = timeline.incident else {
+            let problem = state.problem ?? state.monitor.timeline.error?.message ?? earlierFailure(state)
+            return problem.map { ($0, .critical) } ?? (idleText(state), .title)
+        }
+        let node = incident.cause.kind == .leaderLost ? incident.cause.subject : incident.cause.node
+        let now = state.monitor.clusterLog.nodes.first { $0.name == node }?.state
+        let clock = FailoverWords.clock(of: incident, timeline, on: state.clock)
+        let person = state.injector(of: incident.cause).map { " " + $0 } ?? ""
+        let room = max(8, width - 56)
+        let name = TextWidth.cutMiddle(state.nodeNames.fit(node, room), room)
+        let back = state.failover.recording(state.monitor).events.first {
+            $0.at > incident.at && $0.node == node && ($0.kind == .nodeServing || $0.kind == .healed)
+        }
+        // A poll sees the return later than it happened.
+        let end = back.map {
+            ", back \($0.notBefore == nil ? "after" : "within") \(FailoverWords.span($0.at - incident.earliest))"
+        }
+        return ("\(name) \(incident.verb(now)) \(clock)\(person)\(end ?? "")", .title)
+    }
+
+    /// Names the first node, link or queue that is in trouble although no failure was seen.
+    private static func earlierFailure(_ state: any PanelContext) -> String? {
+        let log = state.monitor.clusterLog
+        let nodes = log.nodes.filter { !$0.isServing && $0.state != .unknown }
+        let queues = log.queues.filter { $0.leader == nil && !$0.isLeaderUnknown(at: log.now) }
+        let troubles =
+            nodes.map { ($0.name, $0.state == .crashed ? "down" : $0.state.rawValue, $0.since) }
+            + log.linkPeriods.filter { $0.end == nil }.map {
+                ("The link " + ($0.begin.link ?? []).sorted().joined(separator: " – "), "cut", $0.from)
+            }
+        guard
+            let (name, word, since) = troubles.first
+                ?? queues.first.map({ ($0.id.name, "down", log.periods(of: $0).last?.from) })
+        else { return nil }
+        let others = (troubles.isEmpty ? queues.count : troubles.count) - 1
+        let time = since.map { state.clock.time(log.wallClock(at: $0)) } ?? "the console started"
+        return "\(name) is \(word) since before \(time)" + (others > 0 ? ", and \(others) more." : ".")
+    }
+
+    /// The text before anything has happened.
+    private static func idleText(_ state: any PanelContext) -> String {
+        guard !state.monitor.clusterLog.nodes.isEmpty else { return "No data about the cluster yet." }
+        if let node = state.monitor.cluster.nodes.first(where: { $0.state == .draining }) {
+            return "\(node.name) is in maintenance: its members of quorum queues are stopped."
+        }
+        guard !state.monitor.cluster.hasUnknownNodes else { return "The state of some nodes is not known." }
+        guard state.monitor.injectsFaults else {
+            return "All nodes are up. If a queue loses its leader, this panel shows it."
+        }
+        let keys = "press \(state.keyName(of: .faultMenu)) to crash, pause or cut off a node"
+        return state.refusal(of: .faultMenu).map { "No failure so far. Faults: \($0)" }
+            ?? "No failure so far: \(keys)."
+    }
+
+    /// Fills a canvas with what is still safe.
+    static func drawSafe(_ state: any PanelContext, _ canvas: inout Canvas) {
+        let safe = StillSafe(state.monitor.clusterLog)
+        let isStopped = safe.total > 1 && state.monitor.cluster.lacksMajority || !safe.inMinority.isEmpty
+        let role: ThemeRole = isStopped ? .critical : safe.isSafe || safe.total <= 1 ? .text : .warning
+        let fits = TextWidth.wrap(safe.sentence, canvas.size.columns).count <= canvas.size.rows
+        put(fits ? safe.sentence : safe.shortSentence, role, &canvas)
+    }
+
+    // MARK: Time
+
+    private static func drawRuler(
+        _ timeline: FailoverTimeline, _ layout: FailoverLayout, row: Int, _ canvas: inout Canvas
+    ) {
+        let window = timeline.window
+        canvas.put(
+            TextWidth.cutEnd("\(cellWidth(window.cell))/cell", layout.label.count), .dim,
+            column: layout.label.lowerBound,
+            row: row)
+        let isMeasured = timeline.queues.contains(where: \.isMeasured)
+        let title = isMeasured ? timeline.isLive ? "CONFIRMS" : "OUTAGE" : timeline.isLive ? "LEADER" : "NO LEADER"
+        canvas.put(title, .header, endingAt: layout.words.upperBound, row: row)
+        // Keep the labels ten cells apart.
+        let apart = 10.0 * window.cell
+        let steps = [100.0, 200, 500, 1_000, 2_000, 5_000, 10_000, 20_000, 50_000, 100_000]
+        let step = steps.first { $0 >= apart } ?? apart
+        let origin = timeline.isLive ? "now" : window.origin > timeline.incident?.at ?? .infinity ? "repair" : "0"
+        var end = 0
+        var tick = (((window.start - window.origin) / step).rounded(.up)) * step
+        while tick <= window.end - window.origin {
+            let place = Int(((window.origin + tick - window.start) / window.cell).rounded(.down))
+            let text = tick == 0 ? origin : label(tick)
+            let column = min(layout.cells.lowerBound + place, layout.cells.upperBound - TextWidth.of(text))
+            if column >= max(end, layout.cells.lowerBound) {
+                end = column + canvas.put(text, tick == 0 ? .header : .dim, column: column, row: row) + 1
+            }
+            tick += step
+        }
+    }
+
+    private static func cellWidth(_ milliseconds: Double) -> String {
+        milliseconds < 1_000 ? "\(Int(milliseconds)) ms" : "\(Int(milliseconds / 1_000)) s"
+    }
+
+    private static func label(_ milliseconds: Double) -> String {
+        let tenths = Int((abs(milliseconds) / 100).rounded())
+        let number = tenths % 10 == 0 && tenths >= 100 ? "\(tenths / 10)" : "\(tenths / 10).\(tenths % 10)"
+        return (milliseconds < 0 ? "-" : "+") + number + "s"
+    }
+
+    private static func drawLane(
+        _ lane: NodeLane, _ timeline: FailoverTimeline, _ layout: FailoverLayout, _ state: any PanelContext, row: Int,
+        _ canvas: inout Canvas
+    ) {
+        let isOld = state.showsOldFigures
+        let name = state.nodeNames.fit(lane.node, layout.label.count)
+        canvas.put(
+            TextWidth.cutMiddle(name, layout.label.count), isOld ? .stale : .text, column: layout.label.lowerBound,
+            row: row)
+        for case let (place, phase?) in lane.phases.enumerated() {
+            canvas.put(String(phase.look.sign), phase.look.role, column: layout.cells.lowerBound + place, row: row)
+        }
+        let (word, role) = FailoverWords.lane(lane, hasFocus: timeline.focus != nil)
+        canvas.put(word, isOld ? .stale : role, endingAt: layout.words.upperBound, row: row)
+    }
+}

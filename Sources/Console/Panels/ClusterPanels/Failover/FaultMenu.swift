@@ -1,0 +1,116 @@
+/// The menu of faults for a node: ←→ choose the node; its key, or ↑↓ and Enter, choose the fault.
+package struct FaultMenu: PanelDialog {
+    package struct Choice: Hashable, Sendable {
+        package var key: Key
+        package var words: String
+        package var fault: Fault
+        /// Why it cannot be done now.
+        package var reason: String?
+    }
+
+    /// Polled from the choice of a fault on, because the timeline must show the time before the incident too.
+    package static let resources: Set<Resource> = [.timeline]
+
+    package let nodes: [ClusterNode]
+    package let links: [FaultState.Link]
+    package private(set) var place: Int
+    package var cursor = 0
+
+    /// A menu for a node; by default for the first one that is not up, or else the first. Nil if no node is known.
+    init?(_ monitor: MonitorState, node: String?) {
+        nodes = monitor.cluster.nodes
+        guard !nodes.isEmpty else { return nil }
+        links = monitor.faults.value?.links ?? []
+        place = nodes.firstIndex { $0.name == node } ?? nodes.firstIndex { !$0.isServing } ?? 0
+        selectFirstPossible()
+    }
+
+    /// Moves the cursor to the first fault that is possible.
+    private mutating func selectFirstPossible() { cursor = choices.firstIndex { $0.reason == nil } ?? 0 }
+
+    package var node: ClusterNode { nodes[place] }
+    package var title: String { "Fault: ‹ \(node.name) ›  \(node.state.rawValue)" }
+
+    /// Goes to another node.
+    package mutating func turn(_ step: Int) {
+        place = (place + step + nodes.count) % nodes.count
+        selectFirstPossible()
+    }
+
+    /// All faults for the node, including those that are not possible now.
+    package var choices: [Choice] {
+        let name = node.name
+        let isDown = [.crashed, .down, .stopped].contains(node.state)
+        let isPaused = node.state == .paused
+        let down = isDown ? "it is down" : nil
+        let faultyLinks = links.filter { $0.between.contains(name) && ($0.isCut || $0.slowMilliseconds > 0) }
+        let others = nodes.filter { $0.name != name }.map(\.name)
+        let alone = others.isEmpty ? "there is no other node" : nil
+        var choices = [
+            Choice(key: "c", words: "crash: kill the process", fault: .node(name, .crash), reason: down),
+            Choice(
+                key: "w", words: "power loss: crash and lose unsynced data", fault: .node(name, .powerLoss),
+                reason: down),
+            Choice(
+                key: "p", words: "pause: freeze the process", fault: .node(name, .pause),
+                reason: down ?? (isPaused ? "it is paused" : nil)),
+            Choice(
+                key: "u", words: "resume: unfreeze the process", fault: .node(name, .resume),
+                reason: isPaused ? nil : "it is not paused"),
+            Choice(key: "i", words: "isolate: cut all its links", fault: .node(name, .isolate), reason: down ?? alone),
+            Choice(
+                key: "h", words: "heal: repair all its links", fault: .node(name, .heal),
+                reason: faultyLinks.isEmpty ? "its links are ok" : nil),
+            Choice(key: "r", words: "restart", fault: .node(name, .restart)),
+        ]
+        // Keys of rows: 1, 2 … cut the link to the first, second … other node; 5, 6 … slow it.
+        for (place, other) in others.prefix(Self.cutKeys.count).enumerated() {
+            let link = faultyLinks.first { $0.between.contains(other) }
+            let isCut = link?.isCut == true
+            choices.append(
+                Choice(
+                    key: Self.cutKeys[place], words: "\(isCut ? "heal" : "cut") the link to \(other)",
+                    fault: .link(name, other, isCut ? .heal : .cut), reason: isCut ? nil : down))
+        }
+        for (place, other) in others.prefix(Self.slowKeys.count).enumerated() {
+            let link = faultyLinks.first { $0.between.contains(other) }
+            let isSlow = (link?.slowMilliseconds ?? 0) > 0
+            let words =
+                isSlow ? "heal the link to \(other)" : "slow the link to \(other) by \(LinkFault.slowMilliseconds) ms"
+            choices.append(
+                Choice(
+                    key: Self.slowKeys[place], words: words,
+                    fault: .link(name, other, isSlow ? .heal : .slow), reason: isSlow ? nil : down))
+        }
+        return choices
+    }
+
+    private static let cutKeys: [Key] = ["1", "2", "3", "4"]
+    private static let slowKeys: [Key] = ["5", "6", "7", "8"]
+
+    package var hints: [KeyHint] { [("↑↓", "choose"), ("←→", "node"), ("enter", "run"), ("esc", "cancel")] }
+    package var resources: Set<Resource> { Self.resources }
+    package var preparesChange: Bool { true }
+
+    package func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
+        let lines = choices.enumerated().map { place, choice in
+            let reason = choice.reason.map { "  (not now: \($0))" } ?? ""
+            return DialogLine.choice(
+                choice.key.shortName, choice.words + reason, isFocused: place == cursor, isGrey: choice.reason != nil)
+        }
+        canvas.putDialog(title, lines, badge: state.contextBadge)
+    }
+
+    /// Keys need no delay at the beginning, because the chosen fault must still be confirmed.
+    package func handle(_ key: Key, _ state: any PanelContext) -> [PanelEffect] {
+        if key.closesMenu { return [.dialog(nil)] }
+        if let choice = key == .enter ? choices[cursor] : choices.first(where: { $0.key == key }) {
+            guard let reason = choice.reason else { return [.dialog(nil), .confirm(.inject(choice.fault))] }
+            return [.note("\(choice.fault.description): not now, \(reason)")]
+        }
+        var next = self
+        next.cursor = key.move(cursor, inMenuOf: choices.count) ?? cursor
+        if key == .left || key == .right || key == .tab { next.turn(key == .left ? -1 : 1) }
+        return [.dialog(next)]
+    }
+}

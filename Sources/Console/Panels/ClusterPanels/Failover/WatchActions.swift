@@ -1,0 +1,81 @@
+import WarrenChanges
+import WarrenDrillModel
+
+/// Choosing the queues whose confirms are measured.
+extension Action {
+    package static let watch = Action(
+        name: "watch", defaultKeys: [" "], label: "watch queue",
+        description: "watch or unwatch the selected queue; at most ten",
+        group: .list, needsSelection: true, footerRank: 3,
+        run: { state in
+            guard let (queues, id) = both(state.failover.toggled(state.monitor), state.failover.target(state.monitor))
+            else {
+                return [.note("watch: at most \(ClusterTimeline.watchedMax) queues; unwatch one first")]
+            }
+            return [FailoverPanel.change { $0.select(id) }, .monitor(.watch(queues))]
+        })
+
+    package static let probe = Action(
+        name: "probe", defaultKeys: ["p"], label: "probe",
+        description: "start or stop measuring confirms through each node",
+        group: .change, isDangerous: true, needs: [.probe], footerRank: 4,
+        run: { state in
+            if let probe = state.monitor.probe, !probe.hasEnded { return [.confirm(.stopProbe(probe.name))] }
+            return state.act(on: state.probeName) { [.confirm(.startProbe($0))] }
+        })
+}
+
+extension PanelContext {
+    /// The vhost and the name for a probe; nil if none can be started.
+    package var probeName: QueueID? { broker.probeName.map { QueueID(vhost: pageRequest.vhost ?? "/", name: $0) } }
+}
+
+extension Precondition {
+    fileprivate static let probe = Precondition.endpoint { endpoint, state in
+        if endpoint.recordsTimeline { return "not needed: this broker records confirms itself" }
+        return state.probeName == nil ? "no AMQP address is known; name one with --amqp" : nil
+    }
+}
+
+extension Mutation {
+    /// Declares queues and publishes to them with confirms, to measure for how long the broker confirms nothing.
+    package static func startProbe(_ queue: QueueID) -> Mutation {
+        Mutation(
+            words: Words(verb: "start", inProgress: "Starting the probe", noun: "probe", title: queue.name),
+            target: queue,
+            readBlastRadius: { _ in .startingProbe },
+            perform: { context throws(EndpointError) in
+                guard let probe = context.probe else {
+                    throw .notBegun("the probe", reason: "no AMQP address is known")
+                }
+                await context.monitor.probe(probe, named: queue)
+                return .accepted
+            },
+            usesAMQP: true)
+    }
+
+    /// Ends the probe and deletes its queues.
+    package static func stopProbe(_ queue: QueueID) -> Mutation {
+        Mutation(
+            words: Words(verb: "stop", inProgress: "Stopping the probe", noun: "probe", title: queue.name),
+            target: queue,
+            readBlastRadius: { _ in
+                BlastRadius { _ in ["The probe stops publishing, and its queues are deleted. Its results stay."] }
+            },
+            perform: { context in
+                await context.monitor.probe(nil, named: nil)
+                return .accepted
+            })
+    }
+}
+
+extension BlastRadius {
+    static let startingProbe = BlastRadius { _ in
+        [
+            "Through each named node a quorum queue is declared: this name and a number. Ten small persistent messages a second go "
+                + "through each node to each of them, and are consumed.",
+            "The queues are deleted when the probe stops or the console quits, or else by the broker after "
+                + "\(Figures.age(ProbeReading.expiry)).",
+        ]
+    }
+}

@@ -1,0 +1,99 @@
+/// What the console knows of nodes besides their own figures: their state, the queues they lead and hold, how far they
+/// are behind, and their links with faults.
+package struct NodeContext: Hashable, Sendable {
+    /// What a node leads and holds, counted from the queues that are loaded.
+    package struct Roles: Hashable, Sendable {
+        /// Queues that it leads, or that live on it.
+        package var leaders = 0
+        /// Replicated queues of which it holds a member that is not the leader.
+        var followers = 0
+        /// Mirrors of mirrored queues that it holds, and those of them that are in sync.
+        var mirrors = 0
+        var inSync = 0
+    }
+
+    private var nodes: [String: ClusterNode] = [:]
+    /// The sides of a partition; nil without one.
+    package private(set) var partition: String?
+    /// Nil before they are loaded.
+    private var queues: [QueueInfo]?
+    private var lags: [String: Int] = [:]
+    private var faults: [FaultState.Link]?
+    package private(set) var injectsFaults = false
+    /// The nodes of which some link is not known to work.
+    private var unconfirmed: Set<String> = []
+    /// Whether all queues were counted: no filter and no missing permission hides any.
+    package private(set) var isWhole = true
+
+    init() {}
+
+    package init(_ monitor: MonitorState) {
+        let cluster = monitor.cluster
+        for node in cluster.nodes { nodes[node.name] = node }
+        partition = cluster.partition
+        queues = monitor.queues.value?.items
+        if queues != nil { isWhole = Self.isWhole(monitor) }
+        for queue in monitor.leadership.value ?? [] {
+            for (node, entries) in queue.lag { lags[node] = max(lags[node] ?? 0, entries) }
+        }
+        injectsFaults = monitor.injectsFaults
+        faults = injectsFaults ? monitor.faults.value?.links : cluster.isAsked ? cluster.cutLinks : nil
+        unconfirmed = Set(cluster.unconfirmedLinks.joined()).union(cluster.nodes.filter { !$0.isServing }.map(\.name))
+    }
+
+    package static func isWhole(_ monitor: MonitorState) -> Bool {
+        monitor.queues.value?.isWhole == true && monitor.listedQueues.vhost == nil
+            && monitor.listedQueues.nameFilter.isEmpty && monitor.counted == nil && monitor.hidden(from: .queues) == nil
+    }
+
+    /// The state of a node; nil if it is unknown.
+    package func state(of node: NodeInfo) -> NodeState? {
+        nodes[node.name]?.state ?? node.running.map { _ in node.state }
+    }
+
+    /// How the state of a node is known; nil if there is nothing to explain.
+    package func evidence(of node: String) -> String? {
+        nodes[node].flatMap { $0.evidence.isEmpty ? nil : $0.evidence }
+    }
+
+    /// Whether its state rests only on what another node says of it.
+    func isHearsay(_ node: String) -> Bool { nodes[node]?.seenFrom != nil }
+
+    /// The queues that it leads and holds; nil if no queues are loaded.
+    package func roles(of node: String) -> Roles? {
+        guard let queues else { return nil }
+        var roles = Roles()
+        for place in queues.indices {
+            if queues[place].leader ?? queues[place].node == node {
+                roles.leaders += 1
+            } else if queues[place].members?.contains(node) == true {
+                roles.followers += 1
+            }
+            guard queues[place].mirrors?.contains(node) == true else { continue }
+            roles.mirrors += 1
+            if queues[place].synchronisedMirrors?.contains(node) == true { roles.inSync += 1 }
+        }
+        return roles
+    }
+
+    /// Entries of the watched quorum queues that it has not written yet; nil if that is unknown.
+    package func lag(of node: String) -> Int? { lags[node] }
+
+    /// Its links that are cut or slow, as text; empty if there are none, nil if that is unknown.
+    func faultyLinks(of node: String) -> [String]? {
+        faults.map { links in
+            links.filter { $0.between.contains(node) && ($0.isCut || $0.slowMilliseconds > 0) }.map { link in
+                let other = link.between.first { $0 != node } ?? node
+                return link.isCut ? "cut \(other)" : "slow \(other)"
+            }
+        }
+    }
+
+    /// The same as one text; "ok" without any, unless the node is down.
+    func linkWords(of node: NodeInfo) -> String? {
+        guard let links = faultyLinks(of: node.name) else { return nil }
+        guard links.isEmpty else { return links.joined(separator: ", ") }
+        guard injectsFaults else { return unconfirmed.contains(node.name) ? nil : "ok" }
+        return node.running == false ? "down" : "ok"
+    }
+}

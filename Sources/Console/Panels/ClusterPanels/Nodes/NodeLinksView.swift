@@ -1,0 +1,42 @@
+/// The links between the nodes as a matrix under their list: whole, down with a node, cut or slow. Shown if the endpoint reports them.
+enum NodeLinksView {
+    /// Maximum number of nodes: more do not fit side by side, and the list has a column for links too.
+    private static let maxNodes = 9
+
+    /// The box of the matrix; nil if there is nothing to show, or the panel is too narrow.
+    static func aside(_ state: any PanelContext) -> Preview.Aside? {
+        guard state.monitor.injectsFaults, let faults = state.monitor.faults.value else { return nil }
+        let count = faults.nodes.count
+        let width = min(14, (state.panelSize.columns - 4) / (count + 1))
+        guard count > 1, count <= maxNodes, width >= 8 else { return nil }
+        return Preview.Aside(size: Size(columns: 4 + (count + 1) * width, rows: count + 3)) { area, canvas in
+            canvas.draw(TitledBox("Links"), in: area) { draw(faults, width: width, state, &$0) }
+        }
+    }
+
+    private static func draw(_ faults: FaultState, width: Int, _ state: any PanelContext, _ canvas: inout Canvas) {
+        let (names, short) = (faults.nodes.map(\.name), state.nodeNames)
+        let dead = faults.nodes.filter { [.crashed, .stopped, .paused].contains($0.state) }.map(\.name)
+        for (line, name) in zip(1..., names) {
+            let title = TextWidth.cutMiddle(short.fit(name, width - 1), width - 1)
+            canvas.put(title, .dim, column: line * width, row: 0)
+            canvas.put(title, .text, column: 0, row: line)
+            for (place, other) in zip(1..., names) {
+                let link = faults.links.first { Set($0.between) == [name, other] }
+                let (text, role) = cell(
+                    link, isSelf: name == other, hasDeadEnd: dead.contains(name) || dead.contains(other))
+                canvas.put(
+                    TextWidth.cutEnd(text, width - 1), state.showsOldFigures ? .stale : role,
+                    column: place * width, row: line)
+            }
+        }
+    }
+
+    private static func cell(_ link: FaultState.Link?, isSelf: Bool, hasDeadEnd: Bool) -> (String, ThemeRole) {
+        if isSelf { return ("·", .dim) }
+        guard let link else { return (Figures.notProvided, .dim) }
+        if link.isCut { return ("CUT", .critical) }
+        if link.slowMilliseconds > 0 { return ("slow +\(link.slowMilliseconds) ms", .warning) }
+        return hasDeadEnd ? ("down", .dim) : ("ok", .good)
+    }
+}

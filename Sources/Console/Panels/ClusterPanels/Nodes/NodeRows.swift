@@ -1,0 +1,188 @@
+/// A node with what the console knows of it besides its own figures.
+package struct ListedNode: Sendable {
+    package let info: NodeInfo
+    package let context: NodeContext
+    package var stop: StopAnswer?
+
+    fileprivate var state: NodeState? { context.state(of: info) }
+    fileprivate var roles: NodeContext.Roles? { context.roles(of: info.name) }
+    fileprivate var faultyLinks: [String]? { context.faultyLinks(of: info.name) }
+
+    /// The part of its file descriptors that it uses.
+    fileprivate var descriptors: Double? {
+        both(info.fdUsed, info.fdTotal).flatMap { $1 > 0 ? Double($0) / Double($1) : nil }
+    }
+
+    fileprivate func text(_ count: Int?) -> String? { count.map { NodeRows.count($0, context) } }
+
+    /// Its mirrors that are in sync and all of them, if some are behind.
+    fileprivate var mirrorsBehind: String? {
+        roles.flatMap { $0.inSync < $0.mirrors ? "\($0.inSync)/\($0.mirrors)" : nil }
+    }
+}
+
+/// Nodes as rows of a list.
+package enum NodeRows {
+    package static let columns: [Column<ListedNode>] = [
+        .name("NODE", 16, "the node's name", \.info.name).field("name", "the node's full name"),
+        .field("type", "disc or ram", text: \.info.type),
+        .field("running", "whether it is up", flag: \.info.running),
+        .text(
+            "STATE", 8, 0,
+            "running, draining, stopped (on purpose), starting, silent, cut off, minority, stray, degraded, paused, crashed, down, unknown",
+            \.state?.rawValue
+        ).styled(\.state?.role),
+        .text(
+            "SAFE TO STOP", 14, 1,
+            "whether it may be stopped now, or how many queues would be unavailable; its detail says why", \.stop?.word
+        ).styled(\.stop?.role),
+        .text("RELEASE", 7, 3, "the release that it runs", \.info.version).field("release"),
+        .count("LEADERS", 7, 1, "loaded queues that it leads or stores", \.roles?.leaders)
+            .written { $0.text($0.roles?.leaders) },
+        .count("FOLLOWERS", 9, 2, "replicated queues in which it is a follower", \.roles?.followers)
+            .written { $0.text($0.roles?.followers) },
+        .count("MIRRORS", 7, 3, "its mirrors; in sync/all if some are not in sync", \.roles?.mirrors)
+            .written { $0.mirrorsBehind ?? $0.text($0.roles?.mirrors) }.styled(.warning) { $0.mirrorsBehind != nil },
+        .count("LAG", 5, 5, "entries of the watched quorum queues that it has not written yet") {
+            $0.context.lag(of: $0.info.name)
+        },
+        .text("LINKS", 14, 4, "ok, or its links that are cut or slow") {
+            $0.context.linkWords(of: $0.info)
+        }.styled(.critical) { $0.faultyLinks?.isEmpty == false },
+        .bytes("MEM/LIMIT", 12, 2, "memory in use and the limit above which publishers are blocked", \.info.memUsed)
+            .field("memory", "memory in use")
+            .written { "\(Figures.bytes($0.info.memUsed))/\(Figures.bytes($0.info.memLimit))" },
+        .meter("USED", 12, 5, "memory in use, as a share of the limit") { share($0.info) }
+            .styled(.warning) { share($0.info) ?? 0 > 0.8 },
+        .bytes("DISK", 6, 6, "free space on its data disk", \.info.diskFree).field("disk", "disk space free"),
+        .count("UP", 5, 7, "time since it started", \.info.uptime)
+            .written { Figures.age($0.info.uptime.map { .milliseconds($0) }) },
+        .field("uptime", "seconds since it started", count: { $0.info.uptime.map { $0 / 1000 } }),
+        .number("FD%", 4, 9, "file descriptors in use", \.descriptors).written { $0.descriptors.map(Figures.percent) },
+        .field("fd", "file descriptors in use", count: \.info.fdUsed),
+        .count("SOCK", 5, 10, "sockets in use", \.info.socketsUsed).field("sockets"),
+        .count("RUNQ", 5, 11, "processes waiting to run", \.info.runQueue).field("runq"),
+        .text("ALARM", 11, 0, "memory, disk, partition; - for none") { alarmText($0.info) }
+            .styled(.critical) { !alarms($0.info).isEmpty },
+        .field("memory-alarm", "whether publishers are blocked for memory", flag: \.info.memAlarm),
+        .field("disk-alarm", "whether publishers are blocked for disk space", flag: \.info.diskFreeAlarm),
+        .field("partitions", "nodes that it cannot reach", count: \.info.partitions.count),
+    ]
+
+    package static func rows(_ nodes: [NodeInfo], _ monitor: MonitorState) -> [Row<ListedNode>] {
+        let context = NodeContext(monitor)
+        return nodes.map { listed in
+            var node = listed
+            // Warren's nodes share a process, and LavinMQ lists only the one that answers.
+            if monitor.capabilities?.product != .rabbitMQ { node.version = monitor.capabilities?.version }
+            var row = row(node, context)
+            row.item.stop = StopAnswer(node.name, monitor)
+            return row
+        }
+    }
+
+    package static func row(_ info: NodeInfo, _ context: NodeContext) -> Row<ListedNode> {
+        let node = ListedNode(info: info, context: context)
+        let (role, hasFaults) = (node.state?.role ?? .text, node.faultyLinks?.isEmpty == false)
+        return Row(
+            .node(info.name), node, words: "\(info.name): \(NodeWords.text(info, context))",
+            role: !alarms(info).isEmpty ? .critical : role != .text ? role : hasFaults ? .warning : .dim)
+    }
+
+    /// A count of queues, with "+" if not all queues are loaded.
+    package static func count(_ count: Int, _ context: NodeContext) -> String {
+        Figures.count(count) + (context.isWhole ? "" : "+")
+    }
+
+    package static func alarms(_ node: NodeInfo) -> [String] {
+        [
+            node.memAlarm == true ? "memory" : nil, node.diskFreeAlarm == true ? "disk" : nil,
+            node.partitions.isEmpty ? nil : "partition",
+        ].compactMap { $0 }
+    }
+
+    /// Its alarms as text: "-" for none, "–" if the broker gives no figures of it.
+    package static func alarmText(_ node: NodeInfo) -> String {
+        let alarms = alarms(node)
+        if alarms.isEmpty { return node.hasFigures ? "-" : Figures.notProvided }
+        return "! " + alarms.joined(separator: " ")
+    }
+
+    /// The part of its memory limit that it uses.
+    package static func share(_ node: NodeInfo) -> Double? {
+        both(node.memUsed, node.memLimit).flatMap { $1 > 0 ? Double($0) / Double($1) : nil }
+    }
+}
+
+/// What a node's row means, in plain words.
+package enum NodeWords {
+    package static func text(_ node: NodeInfo, _ context: NodeContext) -> String {
+        switch context.state(of: node) {
+        case .crashed:
+            return "crashed: its classic queues are unavailable until it restarts."
+        case .paused: return "frozen: the other nodes treat it as down until it resumes."
+        case .minority:
+            return "in a minority: it \(context.evidence(of: node.name) ?? "has closed all client connections")."
+        case let state? where [.stray, .degraded, .unknown].contains(state):
+            return "\(state.rawValue): it \(context.evidence(of: node.name) ?? "is in no recent answer")."
+        case .starting: return "starting: it accepts clients once it has caught up."
+        case .down where context.isHearsay(node.name):
+            return "down: it \(context.evidence(of: node.name) ?? "is missing")."
+        case .down: return "down: its classic queues are unavailable until it is back."
+        case .stopped: return "stopped on purpose: its classic queues are unavailable until it is back."
+        case .silent: return "silent: it \(context.evidence(of: node.name) ?? "does not answer")."
+        case .cutOff where context.partition == nil || !node.partitions.isEmpty:
+            return "cut off: it \(context.evidence(of: node.name) ?? "does not reach the others")."
+        case .cutOff:
+            return
+                "cut off\(context.partition.map { " (partition: \($0))" } ?? ""): its clients wait, and get no confirms."
+        default: break
+        }
+        if let links = context.faultyLinks(of: node.name), !links.isEmpty {
+            return "faulty links: \(links.joined(separator: ", "))."
+                + (context.injectsFaults ? " The fault menu can heal them." : "")
+        }
+        if node.memAlarm == true {
+            return "memory is over its limit: publishers are blocked until consumers free some."
+        }
+        if node.diskFreeAlarm == true { return "free disk space is under its limit: publishers are blocked." }
+        if !node.partitions.isEmpty {
+            return "cannot reach \(node.partitions.joined(separator: ", ")): the cluster is partitioned."
+        }
+        if let share = NodeRows.share(node), share > 0.8 {
+            return "memory is at \(Figures.percent(share)) % of the limit at which publishers are blocked."
+        }
+        if context.state(of: node) == .draining {
+            return "in maintenance: it takes no clients, and its quorum members are stopped."
+        }
+        if let evidence = context.evidence(of: node.name) { return "up: it \(evidence)." }
+        return node.hasFigures ? "up, no alarm." : "up; the broker has reported no statistics."
+    }
+}
+
+extension NodeState {
+    /// Its colour. A planned absence is no failure, but the cluster can bear one failure less meanwhile.
+    package var role: ThemeRole {
+        switch self {
+        case .running: .text
+        case .draining, .stopped, .starting, .degraded, .unknown: .warning
+        case .minority, .paused, .crashed, .down, .silent, .cutOff, .stray: .critical
+        }
+    }
+}
+
+extension NodeInfo {
+    /// Whether the broker gives figures of the node. Without them its alarms are unknown.
+    package var hasFigures: Bool { memAlarm != nil || memUsed != nil }
+}
+
+extension MonitorState {
+    /// The list of nodes, and by their names alone the nodes that only other answers have shown.
+    package var listedNodes: Sample<[NodeInfo]> {
+        let others = cluster.nodes.filter { node in nodes.value?.contains { $0.name == node.name } != true }
+        guard cluster.isAsked, !others.isEmpty else { return nodes }
+        let all = (nodes.value ?? []) + others.map { NodeInfo(name: $0.name) }
+        return Sample(
+            value: all.sorted { $0.name < $1.name }, sampledAt: nodes.sampledAt ?? time, isStale: nodes.isStale)
+    }
+}

@@ -1,0 +1,58 @@
+import WarrenAudit
+import WarrenChanges
+
+extension Action {
+    static let fix = Action(
+        name: "fix", defaultKeys: ["f"], label: "fix", description: "make the change that closes the path",
+        group: .change, isDangerous: true, needsSelection: true, needs: [.selectedFinding, .changeByKey], footerRank: 2,
+        run: { state in
+            state.act(on: state.targetFinding) { [.confirm($0.changes == [.spreadLeaders] ? .rebalance : .fix($0))] }
+        })
+
+    static let showDrill = Action(
+        name: "show-drill", defaultKeys: ["d"], label: "drill", description: "open the drill that shows this loss",
+        group: .view, needsSelection: true, needs: [.selectedFinding], footerRank: 3,
+        run: { state in state.act(on: state.targetFinding) { [.open(.drill($0.rule.drill))] } })
+}
+
+extension Precondition {
+    fileprivate static let selectedFinding = Precondition { state in
+        state.list.target != nil && state.targetFinding == nil ? "this row is no finding" : nil
+    }
+
+    fileprivate static let changeByKey = Precondition { state in
+        guard let finding = state.targetFinding else { return nil }
+        if finding.changes.isEmpty { return "no key can do it. \(finding.remedy)" }
+        return finding.changes.lazy.compactMap { Precondition.tag($0.tag).refusal(state) }.first
+    }
+}
+
+extension PanelContext {
+    fileprivate var targetFinding: Finding? { auditItem(list.target)?.finding }
+}
+
+extension Mutation {
+    /// Makes the changes that close the path of a finding, in their order.
+    static func fix(_ finding: Finding) -> Mutation {
+        let changes = finding.changes
+        @Sendable func check(_ endpoint: any Inspecting) async throws(EndpointError) {
+            for change in changes { try await change.checkCurrent(at: endpoint) }
+        }
+        return Mutation(
+            words: Words(
+                verb: "fix", inProgress: "Fixing", noun: finding.rule.rawValue,
+                title: finding.subject.title),
+            target: finding.subject.id,
+            logged: ["rule": .string(finding.rule.rawValue), "changes": .array(changes.map { .string($0.sentence) })],
+            readBlastRadius: { endpoint throws(EndpointError) in
+                try await check(endpoint)
+                return BlastRadius { _ in changes.map(\.sentence) }
+            },
+            perform: { context throws(EndpointError) in
+                try await check(context.endpoint)
+                for change in changes { try await change.send(to: context.endpoint) }
+                return .accepted
+            },
+            removes: AuditResults.Item(content: .finding(finding)).ref)
+    }
+}

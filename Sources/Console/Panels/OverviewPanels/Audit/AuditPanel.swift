@@ -1,0 +1,135 @@
+import WarrenAudit
+import WarrenDrillModel
+
+/// The paths on which messages can be lost, with the changes that close them.
+package struct AuditPanel: ListPanel {
+    package static let title = PanelTitle(
+        tab: "Audit", summary: "where messages can be lost, and the change that prevents it")
+    package static let polls: Set<Resource> = [.list(AuditResults.list)]
+    package static let actions = PanelActions(both: [.fix, .showDrill])
+
+    package static let listing = Listing(
+        auditColumns, firstOrder: ListOrder(key: 2),
+        emptyHint: "The broker has no queue to audit.",
+        items: { $0.monitor[AuditResults.list].map(\.page) }, ref: { $0.ref }, unlisted: { _ in nil },
+        rows: { items, _ in items.map(auditRow) })
+
+    package init() {}
+
+    package static func write(_ state: any PanelContext, to document: inout SnapshotDocument) {
+        document.add("audit", state.monitor[AuditResults.list].value?.report.json)
+    }
+
+    package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
+        guard let item = state.auditItem(ref) else { return nil }
+        var detail = ObjectDetail()
+        detail.needsWholeWidth = true
+        func add(_ text: String, _ role: ThemeRole = .text, opens: ObjectRef? = nil) {
+            let lines = TextWidth.wrap(text, max(10, state.panelSize.columns - 6), limit: 20)
+            detail.lines += lines.enumerated().map { .row($1, role, $0 == 0 ? opens.map { .init(opens: $0) } : nil) }
+        }
+        guard let finding = item.finding else {
+            add(item.words, opens: item.grade == nil ? nil : .queue(ref.id))
+            return detail
+        }
+        let grade = item.grade.map { " The queue's grade is \($0.rawValue)." } ?? ""
+        add("\(finding.severity.rawValue.capitalizedFirst): \(finding.loss)\(grade)", finding.severity.role)
+        for (place, step) in finding.path.steps.enumerated() {
+            let id = ObjectID(vhost: ref.id.vhost, name: step.name)
+            let opens: ObjectRef? = step.kind == .queue ? .queue(id) : step.kind == .exchange ? .exchange(id) : nil
+            let arrow =
+                place == 0
+                ? ""
+                : String(repeating: " ", count: min(place - 1, 6) * 2 + 1)
+                    + "└─\(step.via.isEmpty ? "" : "(\(step.via))")→ "
+            let text = arrow + (step.isWeak ? "\(Path.mark) " : "") + step.title
+            detail.lines.append(.row(text, step.isWeak ? finding.severity.role : .dim, opens.map { .init(opens: $0) }))
+        }
+        detail.head("THE CHANGE")
+        add(finding.remedy)
+        if !finding.changes.isEmpty {
+            let steps = finding.changes.map(\.sentence).joined(separator: " ")
+            add("\(state.keyName(of: .fix)) makes the change, after a confirmation. \(steps)", .dim)
+        }
+        let drill = finding.rule.drill
+        add(
+            "\(state.keyName(of: .showDrill)) opens the drill \(drill.rawValue), which shows the loss.", .dim,
+            opens: .drill(drill))
+        return detail
+    }
+
+    /// The list, with the broker's grade and the path of the selected finding in its border.
+    package static func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
+        ObjectListView.draw(state, &canvas)
+        guard state.list.opened == nil, let results = state.monitor[AuditResults.list].value else { return }
+        let box = state.listLayout.box
+        canvas.putInCorner([results.headline, results.grade], results.report.grade?.role ?? .warning, of: box)
+        guard let path = state.auditItem(state.list.selection)?.finding?.path else { return }
+        let drawing = TextWidth.cutMiddle(path.drawing, box.columns - 6)
+        canvas.putInBorder([(drawing, .title)], column: 2, row: box.endRow - 1, of: box)
+    }
+}
+
+private let auditColumns: [Column<AuditResults.Item>] = [
+    .searched(\.ref.name),
+    .name("OBJECT", 21, "the queue, exchange, client or node that has the weakness", \.title),
+    .text("GRADE", 5, 2, "of the queue: A no finding, B notes, C a warning, D several, F critical", \.grade?.rawValue)
+        .field("grade", "the grade of its queue, A to F").styled { $0.grade?.role ?? .dim },
+    .count(
+        "SEVERITY", 9, 0, "critical: lost now or at a restart; warning: after a rare event; note: probably intended",
+        \.level.rank
+    ).aligned(right: false).written(\.level.word).styled(\.level.role),
+    .field("severity", "critical, warning or note", text: \.finding?.severity.rawValue),
+    .text("RULE", 28, 0, "the kind of weakness; warren audit --list-rules explains each", \.finding?.rule.rawValue)
+        .field("rule", "the rule that has found it").written { $0.finding?.rule.rawValue ?? "" },
+    .text("FIX", 3, 1, "yes: the console can make the change; otherwise a client must change") {
+        $0.hasFix ? "yes" : ""
+    }.styled(.key),
+    .field("fix", "whether a key makes the change", flag: \.hasFix),
+    .text("VHOST", 8, 3, "the vhost it is in", \.ref.id.vhost).field("vhost", "its vhost").from(100),
+    .text("WHAT IS LOST", 60, 4, "what is lost, and when", \.words).from(150).wider((200, 110))
+        .drawn { TextWidth.cutEnd($0.words, $1) }.styled(.dim),
+]
+
+extension Severity {
+    fileprivate var role: ThemeRole { self == .critical ? .critical : self == .warning ? .warning : .text }
+}
+
+extension Grade {
+    fileprivate var role: ThemeRole { self == .f ? .critical : self == .c || self == .d ? .warning : .good }
+}
+
+extension AuditResults.Item {
+    fileprivate var hasFix: Bool { finding?.changes.isEmpty == false }
+
+    fileprivate var title: String {
+        switch content {
+        case .finding(let finding): finding.subject.title
+        case .remark: "this audit"
+        case .safe(let queue): "queue \(queue.name)"
+        }
+    }
+
+    /// How serious the item is; the most serious has rank 0.
+    fileprivate var level: (rank: Int, word: String, role: ThemeRole) {
+        switch content {
+        case .finding(let finding):
+            (Severity.allCases.count { $0 > finding.severity }, finding.severity.rawValue, finding.severity.role)
+        case .remark: (3, "remark", .dim)
+        case .safe: (4, "none", .good)
+        }
+    }
+
+    fileprivate var words: String {
+        switch content {
+        case .finding(let finding): finding.loss
+        case .remark(let text, _): text
+        case .safe: "No rule finds a path on which this queue loses messages."
+        }
+    }
+}
+
+private func auditRow(_ item: AuditResults.Item) -> Row<AuditResults.Item> {
+    let severity = item.finding?.severity
+    return Row(item.ref, item, words: item.words, role: severity?.role ?? .dim, isUrgent: severity == .critical)
+}

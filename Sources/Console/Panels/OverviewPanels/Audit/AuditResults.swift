@@ -1,0 +1,75 @@
+import WarrenAudit
+
+/// An audit, and the rows that the panel lists of it.
+struct AuditResults: Sendable {
+    /// A row.
+    struct Item: Sendable {
+        enum Content: Sendable {
+            case finding(Finding)
+            /// A queue without a finding.
+            case safe(QueueID)
+            /// Something that the audit could not know.
+            case remark(String, number: Int)
+        }
+
+        let content: Content
+        /// The grade of its queue; nil if it is not about a queue.
+        var grade: Grade?
+
+        var finding: Finding? { if case .finding(let finding) = content { finding } else { nil } }
+
+        package var ref: ObjectRef {
+            switch content {
+            case .finding(let finding): ObjectRef(.audit, finding.subject.id, noun: finding.rule.rawValue)
+            case .safe(let queue): ObjectRef(.audit, queue, noun: "queue")
+            case .remark(_, let number): ObjectRef(.audit, ObjectID(vhost: "", name: "\(number)"), noun: "remark")
+            }
+        }
+    }
+
+    /// So many findings of one rule are listed, and so many safe queues. The rows are made anew every second.
+    static let maxOfAKind = 200
+
+    /// It reads every queue and binding, which takes RabbitMQ seconds for 10,000.
+    static let list = PolledList<AuditResults>(
+        "audit", minInterval: .seconds(30), rowCount: { $0.page.itemCount },
+        fetch: { endpoint, vhost throws(EndpointError) in
+            AuditResults(AuditReport(try await BrokerSnapshot.read(endpoint, vhost: vhost)))
+        })
+
+    let report: AuditReport
+    let page: Page<Item>
+    /// The broker's grade and the numbers of findings.
+    let headline: String
+    /// "grade B", or "no grade".
+    let grade: String
+
+    init(_ report: AuditReport) {
+        self.report = report
+        var counts: [Rule: Int] = [:]
+        var items: [Item] = []
+        for finding in report.findings where counts[finding.rule, default: 0] < Self.maxOfAKind {
+            counts[finding.rule, default: 0] += 1
+            let grade = finding.subject.kind == .queue ? report.grades[finding.subject.id] : nil
+            items.append(Item(content: .finding(finding), grade: grade))
+        }
+        let safe = report.grades.filter { $0.value == .a }.keys.sorted()
+        items += report.remarks.enumerated().map { Item(content: .remark($1, number: $0 + 1)) }
+        items += safe.prefix(Self.maxOfAKind).map { Item(content: .safe($0), grade: .a) }
+        let total = report.findings.count + report.remarks.count + safe.count
+        page = Page(items: items, page: 1, pageSize: items.count, filteredCount: total, totalCount: total)
+        grade = report.grade.map { "grade \($0.rawValue)" } ?? "no grade"
+        headline = "\(grade)\(report.grade == nil ? ", see remarks" : ""): \(report.counts)"
+    }
+}
+
+extension AuditResults.Item: Encodable {
+    package func encode(to encoder: any Encoder) throws { try (finding?.json ?? .string(ref.name)).encode(to: encoder) }
+}
+
+extension PanelContext {
+    /// The row of the audit that a reference names.
+    func auditItem(_ ref: ObjectRef?) -> AuditResults.Item? {
+        monitor[AuditResults.list].value?.page.items.first { $0.ref == ref }
+    }
+}

@@ -1,0 +1,168 @@
+import WarrenReports
+
+/// Every problem with its evidence and its remedies, also the muted ones, and what was not checked.
+package struct DiagnosisPanel: ListPanel {
+    package static let title = PanelTitle(tab: "Diagnosis", summary: "what is wrong and why, and what was not checked")
+    package static let actions = PanelActions(both: [.mute] + remedies)
+
+    private static let remedies: [Action] = [
+        .closeConnection, .browse, .move, .purgeQueue, .deleteQueue, .bind, .restartNode,
+    ]
+
+    package static let listing = Listing(
+        problemColumns, firstOrder: ListOrder(key: 1),
+        emptyHint: "Everything was checked.",
+        items: { state in state.monitor.overview.map { _ in Page(whole: ListedProblem.all(state)) } }, ref: \.ref,
+        objects: { _ in [] }, unlisted: { _ in nil },
+        rows: { items, _ in
+            items.map { Row($0.ref, $0, words: $0.words, role: $0.role, isUrgent: $0.role == .critical) }
+        })
+
+    package init() {}
+
+    package static func write(_ state: any PanelContext, to document: inout SnapshotDocument) {
+        document.add(
+            "diagnosis", Check(state.monitor, muting: state.muting, vhost: state.pageRequest.vhost).document)
+    }
+
+    package static func target(_ state: any PanelContext) -> ObjectRef? { state.list.target.flatMap(state.object) }
+
+    package static func clients(_ state: any PanelContext) -> [Client] { state.clientsAtFault }
+
+    package static func refusal(of action: Action, _ state: any PanelContext) -> String? {
+        guard action.needsSelection || remedies.contains(action) else { return nil }
+        guard state.list.target != nil else { return noTarget }
+        guard remedies.contains(action) else { return nil }
+        let helps = state.selectedProblem?.remedies.contains { $0.action?.action == action } == true
+        return helps && (action != .closeConnection || !state.clientsAtFault.isEmpty)
+            ? nil : "that is no remedy for this problem"
+    }
+
+    package mutating func perform(_ action: Action, _ state: any PanelContext) -> [PanelEffect]? {
+        action == .open && state.list.opened == nil ? state.list.selection.map { [.open($0)] } : nil
+    }
+
+    package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
+        WhyView(ref, state)?.detail
+    }
+    package static func detailHeight(_ state: any PanelContext) -> Int {
+        state.list.opened.flatMap { WhyView($0, state) }?.textRows ?? 1
+    }
+
+    package static func drawDetail(_ ref: ObjectRef, _ state: any PanelContext, _ canvas: inout Canvas) {
+        if let view = WhyView(ref, state) { return view.draw(&canvas) }
+        canvas.draw(TitledBox("Why?", isFocused: true), in: Rect(canvas.size)) {
+            $0.putEmpty("This problem has ended. \(state.keyName(of: .back)) goes back.")
+        }
+    }
+}
+
+/// A line of the list: a problem, or something that was not checked.
+private struct ListedProblem: Sendable, Encodable {
+    let ref: ObjectRef
+    /// Its place in the verdict.
+    var place = 0
+    let level, kind, name, vhost, age, words: String
+    let role: ThemeRole
+
+    private enum CodingKeys: CodingKey { case level, kind, name, vhost, words }
+
+    static func all(_ state: any PanelContext) -> [ListedProblem] {
+        func rows(_ lines: [Verdict.Line], isMuted: Bool = false) -> [ListedProblem] {
+            lines.flatMap { line in
+                line.problems.map { problem in
+                    let severity = problem.key == line.problem.key ? line.severity : problem.severity
+                    return ListedProblem(
+                        ref: problem.ref, level: isMuted ? "muted" : severity.rawValue, kind: problem.kind.rawValue,
+                        name: (problem.key == line.problem.key ? "" : "└ ") + problem.title,
+                        vhost: problem.subject.vhost,
+                        age: problem.age(at: state.viewedAt) ?? "", words: problem.cause.summary,
+                        role: isMuted ? .dim : severity.role)
+                }
+            }
+        }
+        let verdict = state.verdict
+        let gaps = verdict.notChecked.map {
+            ListedProblem(
+                ref: $0.ref, level: "unknown", kind: "not-checked", name: $0.subject, vhost: "", age: "",
+                words: "not checked: " + $0.reason, role: .text)
+        }
+        var all = rows(verdict.alarms) + gaps + rows(verdict.muted, isMuted: true) + rows(verdict.notes)
+        for place in all.indices { all[place].place = place }
+        return all
+    }
+}
+
+private let problemColumns: [Column<ListedProblem>] = [
+    .searched(\.name),
+    .name("OBJECT", 21, "what has the problem; └ marks an effect of the cause above", \.name).field("name", "its name"),
+    .count("SEVERITY", 9, 0, "critical: messages are being lost or the service is down; info: no alarm", \.place)
+        .aligned(right: false).written(\.level).styled(\.role),
+    .field("severity", "critical, warning, info, muted or unknown", text: \.level),
+    .text("FOR", 5, 2, "how long it has lasted; > at least", \.age).aligned(right: true).styled(.dim),
+    .text("WHAT IS WRONG", 34, 1, "the problem in one line", \.words).wider((96, 50), (116, 64), (196, 104))
+        .drawn { TextWidth.cutEnd($0.words, $1) },
+    .text("VHOST", 10, 3, "the vhost it is in", \.vhost).field("vhost").from(136).styled(.dim),
+    .text("KIND", 22, 4, "the kind of problem, as in the guide and in warren check", \.kind).field("kind").from(156)
+        .styled(.dim),
+]
+
+extension Gap {
+    package var ref: ObjectRef {
+        ObjectRef(.diagnosis, ObjectID(vhost: "", name: "not checked: " + subject.filter { !$0.isNumber }))
+    }
+}
+
+extension Remedy.Action {
+    var action: Action {
+        switch self {
+        case .closeConnection: .closeConnection
+        case .browse: .browse
+        case .move, .sendBack: .move
+        case .purge: .purgeQueue
+        case .deleteQueue: .deleteQueue
+        case .bind: .bind
+        case .restartNode: .restartNode
+        }
+    }
+}
+
+extension PanelContext {
+    /// The problem of a row with its effects; nil if the row is no problem, or if that has ended.
+    package func problem(at ref: ObjectRef) -> Verdict.Line? {
+        guard ref.panel == .diagnosis else { return nil }
+        let lines = verdict.alarms + verdict.notes + verdict.muted
+        func isIt(_ problem: Problem) -> Bool { ref.id.name.hasPrefix(problem.kind.rawValue) && problem.ref == ref }
+        return lines.first { isIt($0.problem) }
+            ?? lines.lazy.flatMap(\.effects).first(where: isIt).map { Verdict.Line(problem: $0) }
+    }
+
+    /// The object that a row stands for.
+    package func object(at ref: ObjectRef) -> ObjectRef? {
+        ref.panel == .diagnosis ? problem(at: ref)?.problem.target : ref
+    }
+
+    /// The problem that is selected or open, or else the first one of the selected row.
+    var selectedProblem: Verdict.Line? {
+        guard let ref = panel == .overview ? OverviewPanel.selection(self) : list.target else { return nil }
+        return problem(at: problems[ref].first?.ref ?? ref)
+    }
+
+    /// The clients whose connections the selected problem says to close.
+    var clientsAtFault: [Client] {
+        guard panel == .overview || panel == .diagnosis, targetObject?.panel != .channels,
+            let cause = selectedProblem?.problem.cause,
+            cause.remedies.contains(where: { $0.action == .closeConnection })
+        else { return [] }
+        var seen: Set<String> = []
+        return cause.clients.filter { seen.insert($0.connection).inserted }
+    }
+
+    /// The name of a problem's subject, after its vhost if another problem's subject has the same name.
+    package func name(of problem: Problem) -> String {
+        let isAmbiguous = verdict.alarms.contains {
+            $0.problem.subject.name == problem.subject.name && $0.problem.subject.vhost != problem.subject.vhost
+        }
+        return (isAmbiguous ? problem.subject.vhost + " " : "") + problem.title
+    }
+}

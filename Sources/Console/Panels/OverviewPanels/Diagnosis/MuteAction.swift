@@ -1,0 +1,41 @@
+import WarrenRecording
+import WarrenReports
+
+extension Action {
+    private static let muteTimes: [(text: String, seconds: Double?)] = [
+        ("for 1 hour", 3_600), ("for 8 hours", 8 * 3_600), ("for 1 day", 86_400), ("for 1 week", 7 * 86_400),
+        ("for good", nil),
+    ]
+
+    package static let mute = Action(
+        name: "mute", defaultKeys: ["i"], label: "mute",
+        description: "ignore this problem unless it gets worse, or unmute it", group: .console, needsSelection: true,
+        needs: [
+            Precondition { state in
+                guard let problem = state.selectedProblem?.problem else { return "no problem is selected" }
+                if state.showsPast { return "the screen shows the past" }
+                return state.muting.isConfigured(problem) ? "lossy_queues of this context mutes it" : nil
+            }
+        ], footerRank: 5,
+        run: { state in state.act(on: state.selectedProblem) { toggleMute(of: $0, state) } })
+
+    private static func toggleMute(of line: Verdict.Line, _ state: any PanelContext) -> [PanelEffect] {
+        let what = "\"\(line.problem.kind.rawValue.replacing("-", with: " "))\" on \(line.problem.title)"
+        guard state.muting.end(of: line.problem) == nil else {
+            return [
+                .mute { for problem in line.problems { $0.unmute(problem.key) } }, .note("\(what) is no longer muted"),
+            ]
+        }
+        let menu = ChoiceMenu(
+            title: "Mute \(what)", verb: "mute", key: "i", choices: muteTimes.map { (" ", $0.text) }, cursor: 0
+        ) { place, state in
+            let (time, now) = (muteTimes[place], state.wallTime)
+            let end = time.seconds.map { now + $0 }
+            return [
+                .mute { for problem in line.problems { $0.mute(problem, until: end, now: now) } },
+                .note("\(what) is muted \(time.text), unless it gets worse"),
+            ]
+        }
+        return [.dialog(menu)]
+    }
+}

@@ -1,0 +1,118 @@
+import WarrenReports
+
+/// The answer to "why?": the evidence for a problem, what will happen, what can be done, and a chart.
+struct WhyView {
+    private static let chartRows = 5...14
+
+    private(set) var detail = ObjectDetail()
+    private let state: any PanelContext
+    private var box: TitledBox
+    private var chart: Chart?
+
+    /// Nil if the problem has ended.
+    init?(_ ref: ObjectRef, _ state: any PanelContext) {
+        (self.state, detail.needsWholeWidth) = (state, true)
+        guard let line = state.problem(at: ref) else {
+            guard let gap = state.verdict.notChecked.first(where: { $0.ref == ref }) else { return nil }
+            box = TitledBox("Not checked: \(gap.subject)", isFocused: true)
+            add("\(gap.reason.capitalizedFirst). A problem there would not show.")
+            return
+        }
+        let (problem, cause) = (line.problem, line.problem.cause)
+        let since =
+            "since \(state.clock.time(state.monitor.wallClock + problem.begin))"
+            + (problem.isBeginKnown ? "" : " or earlier")
+        box = TitledBox(
+            "\(line.severity.sign) \(problem.title)",
+            count: problem.subject.vhost.isEmpty ? nil : "in " + problem.subject.vhost, note: since,
+            isFocused: true, titleRole: line.severity.role)
+        chart = problem.chart
+        add(
+            cause.summary.capitalizedFirst(unless: cause.clients.map(\.name)) + ".", line.severity.role,
+            opens: problem.target)
+        if let parent = state.monitor.problems.open.first(where: { $0.key == problem.parent }) {
+            add("Caused by " + parent.sentence, opens: parent.ref)
+        }
+        detail.head("EVIDENCE")
+        for sentence in cause.evidence { add(sentence) }
+        if !line.effects.isEmpty { detail.head("EFFECTS") }
+        for effect in line.effects.prefix(100) { add(effect.sentence, effect.severity.role, opens: effect.ref) }
+        if let outlook = cause.outlook {
+            detail.head("WHAT WILL HAPPEN")
+            add(outlook)
+        }
+        detail.head("WHAT YOU CAN DO")
+        for remedy in line.remedies { add(remedy.text, key: remedy.action?.action) }
+        let end = state.muting.end(of: problem).map {
+            $0.isFinite
+                ? "until \(state.clock.dayAndTime($0))" : "for good"
+        }
+        add(
+            end.map { "Unmute this problem; it is muted \($0)." } ?? "Mute this problem, unless it gets worse.",
+            key: .mute)
+    }
+
+    private mutating func add(_ text: String, _ role: ThemeRole = .text, opens: ObjectRef? = nil) {
+        let lines = TextWidth.wrap(text, max(10, state.panelSize.columns - 6), limit: 20)
+        detail.lines += lines.enumerated().map { .row($1, role, $0 == 0 ? opens.map { .init(opens: $0) } : nil) }
+    }
+
+    /// Adds a remedy, after its key if that works here.
+    private mutating func add(_ text: String, key action: Action?) {
+        let key =
+            action.flatMap { state.isSnapshot || state.refusal(of: $0) != nil ? nil : state.keyName(of: $0) } ?? "·"
+        let indent = max(2, TextWidth.of(key)) + 1
+        let lines = TextWidth.wrap(text, max(10, state.panelSize.columns - 6 - indent), limit: 20)
+        detail.lines += lines.enumerated().map { .row(TextWidth.padRight($0 == 0 ? key : "", indent) + $1, .text, nil) }
+    }
+
+    /// The words come first, so a low screen has no chart.
+    private var chartHeight: Int {
+        let room = state.panelSize.rows - detail.lines.count - 2
+        return chart == nil || room < Self.chartRows.lowerBound ? 0 : min(room, Self.chartRows.upperBound)
+    }
+
+    var textRows: Int { max(1, min(state.panelSize.rows - 2, detail.lines.count)) }
+
+    func draw(_ canvas: inout Canvas) {
+        var box = box
+        let area = Rect(canvas.size).top(chartHeight == 0 ? canvas.size.rows : textRows + 2)
+        let top = state.list.detail.top(height: textRows, count: detail.lines.count)
+        if detail.lines.count > top + textRows {
+            (box.note, box.noteRole) = ("\(detail.lines.count - top - textRows) more", .key)
+        }
+        box.drawBorder(in: area, &canvas)
+        let selected = state.isSnapshot ? nil : state.list.detail.line
+        ObjectDetailView.draw(
+            detail, [top..<detail.lines.count], selected: selected, state, in: TitledBox.inside(area), &canvas)
+        guard let chart, chartHeight > 0 else { return }
+        let scale = FilledChart.roundTop(of: chart.values)
+        let frame = TitledBox(chart.figure.rawValue.capitalizedFirst, count: "0–" + Figures.scale(scale))
+        canvas.draw(frame, in: Rect(column: 0, row: area.rows, columns: area.columns, rows: chartHeight)) { canvas in
+            let (width, axis) = (canvas.size.columns, canvas.size.rows - 1)
+            let values = (0..<width).map { chart.values.isEmpty ? nil : chart.values[$0 * chart.values.count / width] }
+            FilledChart(values, chart.figure.role, top: scale).draw(in: Rect(canvas.size).top(axis), &canvas)
+            canvas.put(state.clock.time(state.monitor.wallClock + chart.start), .dim, column: 0, row: axis)
+            canvas.put(state.clock.time(state.monitor.wallClock + chart.end), .dim, endingAt: width, row: axis)
+        }
+    }
+}
+
+extension Chart.Figure {
+    fileprivate var role: ThemeRole {
+        switch self {
+        case .ready, .lag, .queues, .channels: .depth
+        case .unacked, .uncommitted: .unacked
+        case .acks: .ack
+        case .publishes, .unroutable, .losses: .publish
+        case .redeliveries: .deliver
+        }
+    }
+}
+
+extension String {
+    /// With a capital letter, unless it begins with one of some names.
+    fileprivate func capitalizedFirst(unless names: [String]) -> String {
+        names.contains(where: hasPrefix) ? self : capitalizedFirst
+    }
+}

@@ -1,0 +1,76 @@
+import WarrenChanges
+import WarrenDrillModel
+
+extension Action {
+    static let runDrill = Action(
+        name: "run-drill", defaultKeys: ["r"], label: "run",
+        description: "run the drill on a throw-away cluster, which it crashes",
+        group: .console, needsSelection: true, needs: [.noRunningDrill], footerRank: 2, naming: .target,
+        run: { state in state.act(on: state.targetDrill) { [.send(.runDrills([$0], isHere: false))] } })
+
+    static let runAllDrills = Action(
+        name: "run-all-drills", defaultKeys: ["A"], label: "run all",
+        description: "run all drills on throw-away clusters", group: .console, needs: [.noRunningDrill], footerRank: 3,
+        run: { _ in [.send(.runDrills(Drill.allCases, isHere: false))] })
+
+    static let runDrillHere = Action(
+        name: "run-drill-here", defaultKeys: ["b"], label: "run on this broker",
+        description: "run the drill on this broker, without the crashes",
+        group: .change, isDangerous: true, needsSelection: true, needs: [.noRunningDrill], footerRank: 3,
+        naming: .target,
+        run: { state in state.act(on: state.targetDrill) { [.confirm(.runDrills([$0], isHere: true))] } })
+}
+
+extension Precondition {
+    fileprivate static let noRunningDrill = Precondition { state in
+        state.drills.running.map {
+            "the drill \($0.drill.rawValue) is running; \(state.keyName(of: .stopMove)) stops it"
+        }
+    }
+}
+
+extension PanelContext {
+    fileprivate var targetDrill: Drill? { list.target.flatMap { drills[$0] }?.drill }
+}
+
+extension Mutation {
+    /// Runs drills one after the other: on the console's broker, or each on a cluster of its own.
+    static func runDrills(_ drills: [Drill], isHere: Bool) -> Mutation {
+        let title = drills.count == 1 ? drills[0].rawValue : "all drills"
+        return Mutation(
+            words: Words(verb: "run", inProgress: "Running", noun: "drill", title: title),
+            target: ObjectID(vhost: "", name: title), logged: ["on_this_broker": .bool(isHere)],
+            readBlastRadius: { _ in
+                BlastRadius { _ in
+                    [
+                        "It declares queues, exchanges and policies named warren.drill.*, and deletes them afterwards.",
+                        "It may load the broker fully for some seconds. No node is crashed.",
+                    ]
+                }
+            },
+            willStart: { _ in
+                [DrillsPanel.change { $0.reports.running = drills.first.map { ($0, isHere) } }, .status(nil)]
+            },
+            perform: { context throws(EndpointError) in
+                guard let runner = isHere ? context.drills.here : context.drills.apart else {
+                    throw .notBegun("the drill", reason: "this console has no AMQP client")
+                }
+                for drill in drills where !Task.isCancelled {
+                    context.post([.drilled(DrillReport(drill))])
+                    context.post([.drilled(await runner.run(drill) { context.post([.drilled($0)]) })])
+                }
+                return .accepted
+            },
+            onlyReads: !isHere, usesAMQP: isHere, job: .drill,
+            didEnd: { state, result in
+                let end = DrillsPanel.change { ($0.reports.running, $0.reports.isStopping) = (nil, false) }
+                guard case .success = result else { return [end] }
+                guard !state.drills.isStopping else { return [end, .note("\(title): stopped")] }
+                let verdict =
+                    state.drills.entries.filter { drills.contains($0.drill) }.compactMap(\.report?.verdict).max()
+                    ?? .unfinished
+                let text = "\(drills.count == 1 ? "drill" : "the worst of") \(title): \(verdict.rawValue)"
+                return [end, .status(StatusMessage(outcome: verdict >= .unfinished ? .failed : .accepted, text: text))]
+            })
+    }
+}

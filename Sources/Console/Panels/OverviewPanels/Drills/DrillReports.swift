@@ -1,0 +1,39 @@
+package import WarrenDrillModel
+
+/// The last report of each drill, and the drill that runs.
+package struct DrillReports: Sendable {
+    /// A drill with its last report, if it has one.
+    package struct Entry: Sendable, Encodable {
+        let drill: Drill
+        package var report: DrillReport?
+        /// Whether the report is of the console's broker, not of a throw-away cluster.
+        var isHere = false
+    }
+
+    package var entries = Drill.allCases.map { Entry(drill: $0) }
+    /// The drill that runs or begins next, and whether on the console's broker.
+    package var running: (drill: Drill, isHere: Bool)?
+    var isStopping = false
+
+    subscript(ref: ObjectRef) -> Entry? { entries.first { .drill($0.drill) == ref } }
+}
+
+extension PanelContext {
+    package var drills: DrillReports { self[DrillsPanel.self].reports }
+}
+
+extension PanelEffect {
+    /// The report of the running drill, so far or at its end.
+    static func drilled(_ report: DrillReport) -> PanelEffect {
+        DrillsPanel.update { own, _ in
+            guard let isHere = own.reports.running?.isHere,
+                let place = own.reports.entries.firstIndex(where: { $0.drill == report.drill })
+            else { return [] }
+            own.reports.running = (report.drill, isHere)
+            own.reports.entries[place] = DrillReports.Entry(drill: report.drill, report: report, isHere: isHere)
+            return [.reload(.drills)]
+        }
+    }
+}
+
+extension Mutation.Job { static let drill = Self(name: "drill") }

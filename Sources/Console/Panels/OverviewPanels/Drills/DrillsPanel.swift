@@ -1,0 +1,105 @@
+import WarrenDrillModel
+import WarrenReports
+
+/// Runs the experiments that test a broker's reliability, and shows their reports.
+package struct DrillsPanel: ListPanel, BackgroundPanel {
+    package static let title = PanelTitle(
+        tab: "Drills", summary: "experiments that crash a broker and count what survives")
+    package static let isPerVhost = false
+    package static let actions = PanelActions(both: [.runDrill, .runDrillHere], list: [.runAllDrills])
+
+    package static let listing = Listing(
+        drillColumns, items: { Sample(value: $0.drills.entries).page() }, ref: { .drill($0.drill) },
+        unlisted: { _ in nil },
+        rows: { entries, _ in
+            entries.map { entry in
+                let role = entry.report?.verdict.flatMap { $0 > .holds ? $0.role : nil }
+                return Row(.drill(entry.drill), entry, words: entry.drill.claim, role: role ?? .dim)
+            }
+        })
+
+    var reports = DrillReports()
+
+    package init() {}
+
+    package static func activity(_ state: any PanelContext) -> Activity? {
+        guard let (drill, isHere) = state.drills.running else { return nil }
+        let (name, stops) = ("drill \(drill.rawValue)", "\(state.keyName(of: .stopMove)) stops it")
+        let line = "\(name) runs on \(isHere ? "this broker" : "a throw-away cluster")  \(stops)"
+        return Activity(
+            line: state.drills.isStopping ? "\(name): cleaning up" : line,
+            onSwitch: .refuses(reason: "a drill runs; \(stops)"),
+            stop: [change { $0.reports.isStopping = true }, .stop(.drill)])
+    }
+
+    package static func freshness(_ state: any PanelContext) -> Freshness { Freshness(state.monitor.overview) }
+
+    package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
+        guard let entry = state.drills[ref] else { return nil }
+        let width = min(state.panelSize.columns - 6, 130)
+        func paragraph(_ text: String, _ role: ThemeRole) -> [ObjectDetail.Line] {
+            TextWidth.wrap(text, max(10, width)).map { .row($0, role, nil) }
+        }
+        var detail = ObjectDetail(lines: paragraph(entry.drill.claim, .text))
+        detail.needsWholeWidth = true
+        if let report = entry.report {
+            if entry.isHere, !report.broker.isEmpty { detail.lines += paragraph("On \(report.broker).", .dim) }
+            detail.lines += report.lines(width: width) { TextWidth.wrap($0, $1) }.map {
+                $0.text.isEmpty ? .empty : .row($0.text, $0.tone.role, nil)
+            }
+        } else {
+            detail.lines += paragraph(
+                "\(state.keyName(of: .runDrill)) runs it on a throw-away cluster of three nodes, and cuts their power. "
+                    + "\(state.keyName(of: .runDrillHere)) runs it on this broker, without the crashes.", .dim)
+        }
+        return detail
+    }
+
+    /// While a drill runs, its newest lines matter.
+    package static func preview(_ ref: ObjectRef, _ state: any PanelContext) -> Preview {
+        Preview(detail: detail(ref, state), showsEnd: state.drills[ref]?.report.map { $0.verdict == nil } == true)
+    }
+}
+
+extension ObjectRef {
+    static func drill(_ drill: Drill) -> ObjectRef { ObjectRef(.drills, ObjectID(vhost: "", name: drill.rawValue)) }
+}
+
+private let drillColumns: [Column<DrillReports.Entry>] = [
+    .count("#", 2, 0, "the order of the drills: from the publisher to the cluster") {
+        Drill.allCases.firstIndex(of: $0.drill).map { $0 + 1 }
+    }.styled(.dim),
+    .name("DRILL", 12, "its name, also for warren drill run", \.drill.rawValue),
+    .text("VERDICT", 19, 0, "holds, fails as documented, fails, skipped or unfinished") {
+        $0.report?.summary ?? "not run"
+    }
+    .styled { $0.report == nil ? .dim : $0.report?.verdict?.role ?? .title },
+    .field("verdict", "the verdict of its last report", text: \.report?.verdict?.rawValue),
+    .number("TIME", 5, 2, "how long it ran", \.report?.seconds)
+        .written { Figures.age($0.report.map { .seconds($0.seconds) }) },
+    .text("RAN ON", 11, 1, "this broker, or a throw-away cluster") {
+        $0.report == nil ? "" : $0.isHere ? "this broker" : "throw-away"
+    },
+    .text("CLAIM", 60, 3, "what it puts to the test", \.drill.claim).styled(.dim),
+]
+
+extension DrillReport.Verdict {
+    var role: ThemeRole {
+        switch self {
+        case .skipped: .dim
+        case .measured, .holds: .good
+        case .failsAsDocumented, .unfinished: .warning
+        case .fails: .critical
+        }
+    }
+}
+
+extension DrillReport.Tone {
+    fileprivate var role: ThemeRole {
+        switch self {
+        case .plain: .text
+        case .dim: .dim
+        case .verdict(let verdict): verdict?.role ?? .title
+        }
+    }
+}

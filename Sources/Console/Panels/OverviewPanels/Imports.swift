@@ -1,0 +1,2 @@
+@_exported public import WarrenClientPanels
+@_exported public import WarrenClusterPanels

@@ -1,0 +1,134 @@
+import WarrenReports
+
+/// One line for each cause: what, since when, and the key that helps. Its effects stand under it, if there is room.
+struct AttentionBox: BoxView {
+    /// The last line, which counts what is no alarm.
+    static let rest = ObjectRef(.diagnosis, ObjectID(vhost: "", name: ""))
+    /// A narrower box gives each problem two lines.
+    private static let oneLineWidth = 66
+
+    private let state: any PanelContext
+    private let lines: [Verdict.Line]
+    /// Why the figures are old, above the problems.
+    private let trouble: [String]
+    private let height: Int
+
+    init(_ state: any PanelContext) {
+        let width = state.panelSize.columns - 4
+        (self.state, lines) = (state, state.verdict.alarms.filter { $0.problem.kind != .brokerUnreachable })
+        trouble = state.problem.map { TextWidth.wrap($0, width - 2, limit: 3) } ?? []
+        height = width < Self.oneLineWidth ? 2 : 1
+    }
+
+    private var hasRest: Bool { lines.isEmpty ? trouble.isEmpty : !remarks.isEmpty }
+
+    var wantedRows: Int {
+        trouble.count + lines.count * height + lines.count { !$0.effects.isEmpty } + (hasRest ? 1 : 0)
+    }
+    var targets: [ObjectRef] { lines.map(\.problem.ref) + (hasRest ? [Self.rest] : []) }
+
+    func slots(_ size: Size, selected: ObjectRef?) -> [Slot] {
+        guard wantedRows <= size.rows else {
+            return rows(size, from: trouble.count, height: height, selected: selected)
+        }
+        var row = trouble.count
+        return zip(targets, lines.map { height + min($0.effects.count, 1) } + [1]).map { ref, rows in
+            defer { row += rows }
+            return Slot(ref: ref, area: Rect(column: 0, row: row, columns: size.columns, rows: rows))
+        }
+    }
+
+    func border(_ size: Size, _ slots: [Slot]) -> TitledBox {
+        let more = lines.count - slots.count { $0.ref != Self.rest }
+        let notes = (more > 0 ? ["\(more.grouped) more"] : []) + (slots.last?.ref == Self.rest ? [] : remarks)
+        return TitledBox(
+            "Needs attention", count: lines.isEmpty ? nil : lines.count.grouped,
+            key: lines.isEmpty ? nil : "\(state.keyName(of: .open)) why?", note: notes.joined(separator: " · "))
+    }
+
+    func draw(_ slots: [Slot], _ canvas: inout Canvas) {
+        for (row, line) in trouble.enumerated() {
+            canvas.put((row == 0 ? "✖ " : "  ") + line, .critical, column: 0, row: row)
+        }
+        if let last = slots.last, last.ref == Self.rest {
+            canvas.put(verdict + remarks.map { ("· " + $0, .dim) }, row: last.area.row)
+        }
+        let (width, isOld) = (canvas.size.columns, state.showsOldFigures)
+        let shown = slots.compactMap { slot in lines.first { $0.problem.ref == slot.ref } }
+        let names = shown.map {
+            $0.problem.subject.type == .node ? state.nodeNames.fit($0.problem.title, 16) : state.name(of: $0.problem)
+        }
+        let ages = shown.map { $0.problem.age(at: state.viewedAt) ?? "" }
+        let hints = shown.map { state.isSnapshot ? nil : hint($0) }
+        let keys = hints.widest { $0.map { "  \($0.key) \($0.label)" } ?? "" }
+        let end = width - keys - max(3, ages.widest { $0 })
+        // The name gives way to the words, down to a part that can still be recognized.
+        let name = min(
+            names.widest { $0 }, height == 2 ? end - 3 : max(end / 4, end - 5 - shown.widest(\.problem.cause.summary)))
+        for (place, line) in shown.enumerated() {
+            let (area, role) = (slots[place].area, isOld ? .stale : line.severity.role)
+            canvas.put(line.severity.sign, role, column: 0, row: area.row)
+            canvas.put(names[place], role, column: 2, row: area.row, cell: name, alignsRight: false)
+            let (start, limit) = height == 2 ? (0, width) : (name + 4, end - 1)
+            let words = state.nodeNames.fit(line.problem.cause.summary, limit - start)
+            let effects = Self.effects(of: line)
+            // Without a line of its own, an effect that makes the cause critical comes first.
+            let parts =
+                line.severity > line.problem.severity
+                ? effects.prefix(1) + [words] + effects.dropFirst() : [words] + effects
+            let text = area.rows > height ? words : parts.joined(separator: "; ")
+            canvas.put([(text, isOld ? .stale : .text)], column: start, row: area.row + height - 1, end: limit)
+            if area.rows > height {
+                canvas.put([("└ " + effects.joined(separator: "; "), .dim)], column: start, row: area.row + height)
+            }
+            canvas.put(ages[place], .dim, endingAt: width - keys, row: area.row)
+            if let hint = hints[place] {
+                canvas.put([(hint.key, .key), (hint.label, .dim)], column: width - keys + 2, row: area.row, gap: 1)
+            }
+        }
+    }
+
+    /// The worst effect, and how many more there are.
+    private static func effects(of line: Verdict.Line) -> [String] {
+        guard let worst = line.effects.first(where: { $0.severity == line.severity }) ?? line.effects.first else {
+            return []
+        }
+        let words = (worst.subject == line.problem.subject ? "" : "\(worst.title): ") + worst.cause.summary
+        return [words] + (line.effects.count > 1 ? ["\((line.effects.count - 1).grouped) more"] : [])
+    }
+
+    /// The key of the best remedy that is possible once the problem is selected.
+    private func hint(_ line: Verdict.Line) -> KeyHint? {
+        var overview = state[OverviewPanel.self]
+        overview.select(line.problem.ref, in: .attention)
+        let selected = state.with(overview)
+        let remedy = line.remedies.compactMap(\.action).first { selected.refusal(of: $0.action) == nil }
+        return remedy.map { (state.keyName(of: $0.action), $0 == .sendBack ? "send back" : $0.action.label) }
+    }
+
+    /// Green only if everything was checked.
+    private var verdict: [Phrase] {
+        guard lines.isEmpty else { return [] }
+        let verdict = state.verdict
+        if verdict.notChecked.contains(.notRead) {
+            return [(state.monitor.isRecorded ? "This recording has no diagnosis." : "Checking …", .dim)]
+        }
+        return verdict.notChecked.isEmpty && verdict.muted.isEmpty
+            ? [("✓ Nothing.", .good)] : [("No problem seen.", .text)]
+    }
+
+    /// What was not checked, what is muted, and what is only worth knowing.
+    private var remarks: [String] {
+        let verdict = state.verdict
+        let gaps = verdict.notChecked.filter { $0 != .notRead }
+        let isAlone = gaps.count == 1 && verdict.muted.isEmpty
+        let unchecked =
+            "not checked: " + gaps.map { $0.subject + (isAlone ? " (\($0.reason))" : "") }.joined(separator: ", ")
+        return [
+            gaps.isEmpty ? nil : unchecked, verdict.muted.isEmpty ? nil : "\(verdict.muted.count.grouped) muted",
+            verdict.notes.count > 1
+                ? verdict.notes.count.counting("note")
+                : verdict.notes.first.map { "\($0.problem.title): \($0.problem.cause.summary)" },
+        ].compactMap { $0 }
+    }
+}

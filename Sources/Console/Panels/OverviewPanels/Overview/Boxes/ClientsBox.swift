@@ -1,0 +1,35 @@
+/// The busiest channels, on a screen with rows to spare.
+struct ClientsBox: BoxView {
+    private let state: any PanelContext
+    private let channels: [ChannelInfo]
+
+    init(_ state: any PanelContext) { (self.state, channels) = (state, state[OverviewPanel.self].dashboard.clients) }
+
+    var wantedRows: Int { 1 + channels.count }
+    var targets: [ObjectRef] { channels.map { .channel($0.name) } }
+    var isStale: Bool { state.monitor.channels.isStale }
+
+    func slots(_ size: Size, selected: ObjectRef?) -> [Slot] { rows(size, from: 1, selected: selected) }
+
+    func border(_ size: Size, _ slots: [Slot]) -> TitledBox {
+        let totals = state.monitor.overview.value?.objectTotals
+        let counts = [totals?.connections?.counting("connection"), totals?.consumers?.counting("consumer")]
+        return TitledBox(
+            "Clients", count: Figures.part(slots.count, of: channels.count),
+            note: counts.compactMap { $0 }.joined(separator: ", "))
+    }
+
+    func draw(_ slots: [Slot], _ canvas: inout Canvas) {
+        let shown = slots.compactMap { slot in channels.first { $0.name == slot.ref.id.name } }
+        let columns: [BoxColumn<ChannelInfo>] = [
+            .text("CONFIRMS", need: 3) { channel in
+                let mode = channel.confirm == true ? "yes" : channel.transactional == true ? "tx" : "no"
+                return (channel.publishRate > 0 ? mode : "", .dim)
+            },
+            .number("UNACKED", need: 2) { (Figures.count($0.messagesUnacknowledged), .text) },
+            .number("IN/s", need: 0) { (Figures.rate($0.messageStats?.publish?.rate), .text) },
+            .number("OUT/s", need: 1) { (Figures.rate($0.messageStats?.deliverGet?.rate), .text) },
+        ]
+        BoxColumn.drawTable(shown, columns, &canvas) { ($0.title, state.problems.of($0).first?.severity.role ?? .text) }
+    }
+}

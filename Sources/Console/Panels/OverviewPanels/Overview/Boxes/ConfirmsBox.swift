@@ -1,0 +1,89 @@
+/// Publisher confirms: their rate, how many are awaited, and the clients that publish without them.
+struct ConfirmsBox: BoxView {
+    private let state: any PanelContext
+    private let summary: ConfirmSummary?
+    let wantedRows = 3
+
+    init(_ state: any PanelContext) { (self.state, summary) = (state, ConfirmSummary(state.monitor)) }
+
+    var isStale: Bool { state.monitor.channels.isStale }
+
+    func border(_ size: Size, _ slots: [Slot]) -> TitledBox {
+        let page = state.monitor.channels.value
+        let scope = page.flatMap { $0.isWhole ? nil : "\(Figures.count($0.itemCount)) channels" }
+        return TitledBox("Confirms", count: scope, note: size.rows < 3 ? unsafe(width: size.columns - 2) : nil)
+    }
+
+    func draw(_ slots: [Slot], _ canvas: inout Canvas) {
+        let (monitor, size) = (state.monitor, canvas.size)
+        if let alarm = monitor.blockingAlarm {
+            let lines = TextWidth.wrap("A \(alarm) alarm blocks all publishers", size.columns, limit: size.rows)
+            for (row, line) in lines.enumerated() { canvas.put(line, .warning, column: 0, row: row) }
+            return drawCharts(rows: lines.count..<max(lines.count, size.rows), &canvas)
+        }
+        if let gap = monitor.ratesGap { return canvas.putEmpty("Unknown: \(gap)") }
+        // From four rows on, the waiting publishes have a chart that names them.
+        var lines = [counts(width: size.columns, withWaiting: size.rows < 4)]
+        if size.rows >= 3, summary != nil {
+            lines.append([(unsafe(width: size.columns) ?? "every publisher is confirmed", .dim)])
+            if summary?.unsafe.isEmpty == true, summary?.confirming == 0 {
+                lines[1] = [("no channel asks for them", .dim)]
+            }
+        }
+        let top = max(1, size.rows - lines.count)
+        drawCharts(rows: 0..<top, &canvas)
+        for (line, phrases) in lines.enumerated() { canvas.put(phrases, row: top + line) }
+    }
+
+    private func drawCharts(rows: Range<Int>, _ canvas: inout Canvas) {
+        let stats = state.monitor.overview.value?.messageStats
+        let rate = stats?.confirm?.rate ?? summary?.rate ?? state.monitor.rate(\.confirm)
+        let countsFrames = state.monitor.capabilities?.product == .lavinMQ
+        let name = countsFrames ? "ack frames" : canvas.size.columns < 30 ? "rate" : "confirmed"
+        var plots = [
+            Plot(
+                name: name, latest: Figures.perSecond(rate), role: .confirm,
+                remarks: summary.map { [($0.confirming.counting("channel"), .dim)] } ?? [],
+                values: state.traffic(\.totals.confirm))
+        ]
+        if let waiting = summary?.waiting, rows.count >= 2 {
+            plots.append(
+                Plot(
+                    name: "waiting", latest: Figures.count(waiting), role: .ack,
+                    values: state.traffic(\.waiting)))
+        }
+        let area = Rect(column: 0, row: rows.lowerBound, columns: canvas.size.columns, rows: rows.count)
+        Plot.stack(plots, in: area, &canvas)
+    }
+
+    /// Waiting publishes, then late channels and refused publishes. A count that tells of trouble is never left out.
+    private func counts(width: Int, withWaiting: Bool) -> [Phrase] {
+        guard let summary else { return [(state.monitor.channels.absence ?? "Loading …", .dim)] }
+        guard let count = summary.waiting else {
+            return [(width < 40 ? "waiting: not counted" : "LavinMQ counts no waiting and no nacks", .dim)]
+        }
+        let waiting: Phrase = ("\(Figures.count(count)) waiting", .text)
+        let troubles: [Phrase] = [
+            summary.late > 0 ? (summary.late.counting("channel") + " late", .warning) : ("0 late", .dim),
+            summary.refused > 0 ? ("~\(Figures.perSecond(summary.refused)) refused", .warning) : ("0 refused", .dim),
+        ]
+
+        let urgent = troubles.filter { $0.role == .warning }
+        guard withWaiting else { return urgent + troubles.filter { $0.role != .warning } }
+        let fits = TextWidth.of(waiting.text + troubles[0].text + troubles[1].text) + 4 <= width
+        return fits || urgent.isEmpty ? [waiting] + troubles : urgent + [waiting]
+    }
+
+    /// The clients that publish without confirms; nil if there are none.
+    private func unsafe(width: Int) -> String? {
+        guard let channels = summary?.unsafe, let first = channels.first else { return nil }
+        let name = first.connectionDetails?.clientTitle ?? first.title
+        let more = channels.count > 1 ? " +\(channels.count - 1)" : ""
+        let rate = Figures.perSecond(channels.reduce(0) { $0 + $1.publishRate })
+        var forms = ["no confirms: \(name)\(more), \(rate)", "no confirms: \(name)\(more)"]
+        if channels.count > 1 { forms.append("\(channels.count) without confirms") }
+
+        return forms.first { TextWidth.of($0) <= width }
+            ?? "no confirms: " + TextWidth.cutMiddle(name, max(1, width - 13 - more.count)) + more
+    }
+}

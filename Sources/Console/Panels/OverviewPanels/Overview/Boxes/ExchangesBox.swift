@@ -1,0 +1,114 @@
+/// The exchanges as a tree with live rates: exchange, binding, queue.
+struct ExchangesBox: BoxView {
+    /// More branches of one exchange are summed up in one line, also on a large screen.
+    private static let maxBranches = 8
+
+    private let state: any PanelContext
+    private let routes: [Dashboard.Route]
+
+    init(_ state: any PanelContext) { (self.state, routes) = (state, state[OverviewPanel.self].dashboard.routes) }
+
+    var wantedRows: Int { max(1, rows(withBranches: Self.maxBranches)) }
+    var targets: [ObjectRef] { routes.map { .exchange($0.exchange.id) } }
+    var isStale: Bool { state.monitor.exchanges.isStale }
+
+    private func rows(of route: Dashboard.Route, withBranches limit: Int) -> Int {
+        1 + max(1, min(route.branches?.count ?? 0, limit))
+    }
+
+    private func rows(withBranches limit: Int) -> Int { routes.reduce(0) { $0 + rows(of: $1, withBranches: limit) } }
+
+    /// Shows fewer branches of each exchange before it leaves out an exchange. A slot includes the branches.
+    func slots(_ size: Size, selected: ObjectRef?) -> [Slot] {
+        let limit = (2...Self.maxBranches).last { rows(withBranches: $0) <= size.rows } ?? 2
+        var heights = routes.map { rows(of: $0, withBranches: limit) }
+        var spare = size.rows - heights.reduce(0, +)
+        for place in heights.indices
+        where spare > 0 && rows(of: routes[place], withBranches: limit + 1) > heights[place] {
+            (heights[place], spare) = (heights[place] + 1, spare - 1)
+        }
+        let (targets, last) = (targets, targets.firstIndex { $0 == selected } ?? 0)
+        var top = 0
+        while top < last, heights[top...last].reduce(0, +) > size.rows { top += 1 }
+        var (slots, row) = ([Slot](), 0)
+        for place in heights.indices.dropFirst(top) where row < size.rows {
+            let area = Rect(column: 0, row: row, columns: size.columns, rows: min(heights[place], size.rows - row))
+            slots.append(Slot(ref: targets[place], area: area))
+            row = area.endRow
+        }
+        return slots
+    }
+
+    func border(_ size: Size, _ slots: [Slot]) -> TitledBox {
+        let total = state.monitor.exchanges.value?.totalCount
+        let reasons = [
+            "brokers have no rate per binding: a queue shows its total", "queue totals: no rate per binding",
+        ]
+        let note = reasons.first { TextWidth.of($0) <= size.columns - 2 } ?? "no rate per binding"
+        return TitledBox(
+            "Exchanges", count: total.map { Figures.part(slots.count, of: $0) },
+            note: state.monitor.ratesGap ?? (routes.isEmpty ? nil : note))
+    }
+
+    func draw(_ slots: [Slot], _ canvas: inout Canvas) {
+        guard !routes.isEmpty else {
+            return canvas.putEmpty(state.monitor.exchanges.absence ?? "No exchange has traffic or bindings.")
+        }
+        let shown = slots.compactMap { slot in routes.first { $0.exchange.id == slot.ref.id } }
+
+        let sparkline = canvas.size.columns >= 60 ? canvas.size.columns / 5 : 0
+        let end = canvas.size.columns - (sparkline > 0 ? sparkline + 2 : 0)
+        let series = shown.map { route in
+            let points = state.monitor.history.object(.exchange(route.exchange.id))
+            return TimeSeries.buckets(points, time: \.time, value: \.incoming, end: state.viewedAt, count: sparkline)
+        }
+        let top = FilledChart.roundTop(of: series.flatMap { $0 })
+        for (place, route) in shown.enumerated() {
+            let (exchange, area) = (route.exchange, slots[place].area)
+            let problem = state.problems[slots[place].ref].first?.severity.role
+            let isIdle = (exchange.publishIn?.rate ?? 0) == 0
+            let name = (state.monitor.showsVhost ? exchange.vhost + " " : "") + slots[place].ref.name
+            let type = exchange.name.isEmpty || end < 30 ? "" : exchange.type ?? ""
+            canvas.put([(name, problem ?? (isIdle ? .dim : .title)), (type, .dim)], row: area.row, end: end - 8)
+            let rate = exchange.publishIn?.rate ?? (state.monitor.ratesGap == nil ? 0 : nil)
+            canvas.put(Figures.perSecond(rate), problem ?? (isIdle ? .dim : .text), endingAt: end, row: area.row)
+            canvas.putSparkline(series[place], .publish, top: top, column: end + 2, row: area.row, width: sparkline)
+            drawBranches(route, problem: problem, in: area, end: end, &canvas)
+        }
+    }
+
+    private func drawBranches(
+        _ route: Dashboard.Route, problem: ThemeRole?, in area: Rect, end: Int, _ canvas: inout Canvas
+    ) {
+        let lines = area.rows - 1
+        guard lines > 0 else { return }
+        guard let branches = route.branches, !branches.isEmpty, problem == nil else {
+            let isDefault = route.exchange.name.isEmpty
+            let unknown = isDefault ? "└─▶ queues by name" : "└── bindings not read"
+            let dropped = route.branches?.isEmpty == false ? "└─✖ no binding matches" : "└─✖ no queue"
+            let text = problem == nil && route.branches == nil ? unknown : dropped
+            canvas.put([(text, problem ?? .dim)], row: area.row + 1)
+            return
+        }
+        let listed = branches.prefix(branches.count > lines ? lines - 1 : lines)
+        // The keys are left out before the names of the queues are cut.
+        let keyRoom = end - 14 - min(listed.widest(\.target.name), 24)
+        let keys = keyRoom < 5 ? 0 : min(keyRoom, listed.widest(\.keys))
+        for (line, branch) in listed.enumerated() {
+            let (row, flows) = (area.row + 1 + line, (branch.rate ?? 0) > 0)
+            var pen = canvas.put(line == branches.count - 1 ? "└" : "├", .dim, column: 0, row: row)
+            if keys > 0 {
+                canvas.put(branch.keys, .dim, column: 2, row: row, cell: keys, alignsRight: false)
+                pen = keys + 3
+            }
+            pen += canvas.put("─▶ ", flows ? .publish : .dim, column: pen, row: row)
+            let name = branch.target.name + (branch.target.panel == .exchanges ? " (exchange)" : "")
+            canvas.put(
+                name, flows ? .text : .dim, column: pen, row: row, cell: max(1, end - 8 - pen), alignsRight: false)
+            canvas.put(Figures.perSecond(branch.rate), .dim, endingAt: end, row: row)
+        }
+        guard listed.count < branches.count else { return }
+        let rest = (branches.count - listed.count).grouped + (listed.isEmpty ? " queues" : " more")
+        canvas.put("└─▶ " + rest, .dim, column: 0, row: area.endRow - 1)
+    }
+}

@@ -1,0 +1,108 @@
+/// The nodes: one line for each, or side by side if the box has fewer lines.
+struct NodesBox: BoxView {
+    /// The columns that a node needs beside others.
+    private static let minWidth = 22
+
+    private let state: any PanelContext
+    private let nodes: [NodeInfo]
+
+    init(_ state: any PanelContext) {
+        let nodes = state.monitor.listedNodes.value ?? []
+        let down = Set(state.monitor.cluster.nodes.filter { !$0.isServing }.map(\.name))
+        // A large cluster does not fit, and a node that is down must be seen.
+        let first = nodes.count > 3 ? down : []
+        self.state = state
+        self.nodes = nodes.filter { first.contains($0.name) } + nodes.filter { !first.contains($0.name) }
+    }
+
+    var wantedRows: Int { max(1, nodes.count) }
+    var targets: [ObjectRef] { nodes.map { .node($0.name) } }
+    var isStale: Bool { state.monitor.nodes.isStale }
+
+    func slots(_ size: Size, selected: ObjectRef?) -> [Slot] {
+        guard size.rows > 0 else { return [] }
+        let across = max(1, min((nodes.count + size.rows - 1) / size.rows, size.columns / Self.minWidth))
+        let (targets, room, width) = (targets, across * size.rows, (size.columns + 2) / across)
+        let top = max(0, (targets.firstIndex { $0 == selected } ?? 0) - room + 1)
+        return targets.dropFirst(top).prefix(room).enumerated().map { place, ref in
+            Slot(ref: ref, area: Rect(column: place % across * width, row: place / across, columns: width - 2, rows: 1))
+        }
+    }
+
+    func border(_ size: Size, _ slots: [Slot]) -> TitledBox {
+        let all = state.monitor.cluster.nodes
+        let broker = state.monitor.capabilities
+        let facts = [
+            broker?.productTitle, broker?.user.map { "user \($0.name)" }, state.ownAMQPAddress,
+            broker?.listsAllNodes == false ? "lists only the node that answers" : nil,
+        ]
+        return TitledBox(
+            "Nodes", count: all.isEmpty ? nil : "\(state.monitor.cluster.servingCount) of \(all.count) up",
+            note: facts.compactMap { $0 }.joined(separator: " · "))
+    }
+
+    func draw(_ slots: [Slot], _ canvas: inout Canvas) {
+        if let absence = state.monitor.listedNodes.absence { return canvas.putEmpty(absence) }
+        let context = NodeContext(state.monitor)
+        let shown = slots.compactMap { slot in nodes.first { $0.name == slot.ref.id.name } }
+        let width = slots.first?.area.columns ?? 0
+        let names = shown.map { state.nodeNames.fit($0.name, width < 60 ? 0 : width / 4) }
+        let name = min(names.widest { $0 }, max(8, width / 3))
+        let topMemory = FilledChart.roundTop(of: shown.map { $0.memUsed.map { Double($0) * 1.25 } })
+        let facts = shown.map { self.facts($0, context, isWide: width >= 60) }
+        let widths = (facts.first ?? []).indices.map { place in facts.widest { $0[place] } }
+        for (place, node) in shown.enumerated() {
+            let (area, condition) = (slots[place].area, context.state(of: node))
+            let role = NodeRows.alarms(node).isEmpty ? condition?.role ?? .dim : .critical
+            let sign = role == .critical ? "✖" : role == .warning ? "▲" : role == .dim ? "○" : "●"
+            canvas.put(sign, role == .text ? .good : role, column: area.column, row: area.row)
+            canvas.put(names[place], role, column: area.column + 2, row: area.row, cell: name, alignsRight: false)
+            var pen = area.column + name + (width < 60 ? 3 : 4)
+            guard role == .text, node.hasFigures else {
+                let alarm = NodeRows.alarms(node).first.map { $0 == "partition" ? $0 : $0 + " alarm" }
+                let word = role == .text ? "no statistics" : alarm ?? condition?.rawValue ?? "unknown"
+                let words = width < 60 ? word : NodeWords.text(node, context)
+                canvas.put([(words, role == .text ? .dim : role)], column: pen, row: area.row, end: area.endColumn)
+                continue
+            }
+            // The facts take what they need, but leave a part for the meter.
+            var (meter, count) = (area.endColumn - pen - (width < 60 ? 0 : 7), 0)
+            while count < widths.count, meter - widths[count] - 2 >= (count == 0 ? 0 : width / 5) {
+                (meter, count) = (meter - widths[count] - (count == 0 ? 1 : 3), count + 1)
+            }
+            // A long meter says no more than a short one, so a wide box adds the last minute.
+            let chart = meter > 60 ? meter - 32 : 0
+            let past = TimeSeries.buckets(
+                state.monitor.history.object(.node(node.name)), time: \.time, value: \.level, end: state.viewedAt,
+                count: chart)
+            canvas.putSparkline(
+                past, .meter, top: topMemory, column: area.endColumn - chart, row: area.row, width: chart)
+            if chart > 0 { meter -= chart + 3 }
+            if width >= 60 { pen += canvas.put("memory ", .dim, column: pen, row: area.row) }
+            if let share = NodeRows.share(node), meter > 0 {
+                canvas.putMeter(share, share > 0.8 ? .warning : .meter, column: pen, row: area.row, width: meter)
+            }
+            pen += max(0, meter) + 1
+            for column in 0..<count {
+                let fact = facts[place][column]
+                canvas.put(
+                    fact, column == 0 ? .text : .dim, column: pen, row: area.row, cell: widths[column],
+                    alignsRight: column == 0)
+                pen += widths[column] + 3
+            }
+        }
+    }
+
+    /// The memory, then the other figures, the most important first.
+    private func facts(_ node: NodeInfo, _ context: NodeContext, isWide: Bool) -> [String] {
+        let limit = isWide ? node.memLimit.map { " / " + Figures.bytes($0) } : nil
+        let roles = context.roles(of: node.name)
+        let files = both(node.fdUsed, node.fdTotal).map { "\(Figures.count($0)) of \(Figures.count($1)) files" }
+        return [
+            Figures.bytes(node.memUsed) + (limit ?? ""),
+            roles.map { "leads \(NodeRows.count($0.leaders, context))" } ?? "",
+            node.diskFree.map { "disk \(Figures.bytes($0)) free" } ?? "",
+            node.uptime.map { "up " + Figures.wholeAge(.milliseconds($0)) } ?? "", files ?? "",
+        ]
+    }
+}

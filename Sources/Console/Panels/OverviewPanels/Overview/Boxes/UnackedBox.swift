@@ -1,0 +1,63 @@
+/// The deliveries that consumers hold, against their prefetch, and the time since the last ack.
+struct UnackedBox: BoxView {
+    private let state: any PanelContext
+    private let queues: [QueueRow]
+
+    init(_ state: any PanelContext) { (self.state, queues) = (state, state[OverviewPanel.self].dashboard.unacked) }
+
+    var wantedRows: Int { max(1, queues.count) }
+    var targets: [ObjectRef] { queues.map { .queue($0.id) } }
+    var isStale: Bool { state.monitor.queues.isStale }
+    private var total: String {
+        Figures.count(state.monitor.total(\.messagesUnacknowledged, \.messagesUnacknowledged)?.value)
+    }
+
+    /// The rows above the queues have the chart of the total.
+    private func chartRows(_ size: Size) -> Int {
+        size.rows < 7 && size.rows - wantedRows < 2 ? 0 : max(size.rows / 3, size.rows - wantedRows)
+    }
+
+    func slots(_ size: Size, selected: ObjectRef?) -> [Slot] { rows(size, from: chartRows(size), selected: selected) }
+
+    func border(_ size: Size, _ slots: [Slot]) -> TitledBox {
+        let gap = state.monitor[.wiring].value?.consumersGap
+        let more = queues.count > slots.count ? "\((queues.count - slots.count).grouped) more" : nil
+        let reason = gap.map { size.columns < 34 ? $0 : "no prefetch: \($0)" }
+        return TitledBox("Unacked", count: total, note: reason ?? more)
+    }
+
+    func draw(_ slots: [Slot], _ canvas: inout Canvas) {
+        let (width, top) = (canvas.size.columns, chartRows(canvas.size))
+        let plot = Plot(name: "unacked", latest: total, role: .unacked, values: state.traffic(\.totals.unacknowledged))
+        Plot.stack([plot], in: Rect(column: 0, row: 0, columns: width, rows: top > 3 ? top - 1 : top), &canvas)
+        guard !slots.isEmpty else {
+            return canvas.putEmpty(state.monitor.queues.absence ?? "No consumer holds any.", from: top)
+        }
+        let shown = slots.compactMap { slot in queues.first { $0.id == slot.ref.id } }
+        let waits = shown.map { silence($0, isWide: width >= 48) }
+        let (count, wait) = (shown.widest(\.unackedText), waits.widest { $0 })
+        let room = width - count - 2 - (wait > 0 ? wait + 1 : 0)
+        let name = max(1, min(shown.widest(\.id.name), room - max(3, room / 3)))
+        for (place, row) in shown.enumerated() {
+            let (line, role): (Int, ThemeRole) = (slots[place].area.row, row.isStalled ? .warning : .text)
+            canvas.put(row.id.name, role, column: 0, row: line, cell: name, alignsRight: false)
+            if let prefetch = row.prefetch {
+                let share = Double(row.queue.messagesUnacknowledged ?? 0) / Double(prefetch)
+                canvas.putMeter(
+                    share, row.isStalled ? .warning : .meter, column: name + 1, row: line, width: room - name)
+            } else if room - name >= 11 {
+                canvas.put(row.unackedLimit == .unlimited ? "no prefetch" : "", .dim, column: name + 1, row: line)
+            }
+            canvas.put(row.unackedText, role, endingAt: room + 2 + count, row: line)
+            canvas.put(waits[place], row.isStalled ? .warning : .dim, endingAt: width, row: line)
+        }
+    }
+
+    /// The time since the last ack; empty while acks arrive, and without rates.
+    private func silence(_ row: QueueRow, isWide: Bool) -> String {
+        guard row.queue.rate(\.ack) != nil, let (now, last) = both(row.points.last?.time, row.points.lastAckTime),
+            now - last >= .seconds(3)
+        else { return "" }
+        return (isWide ? "no ack " : "") + Figures.wholeAge(now - last)
+    }
+}

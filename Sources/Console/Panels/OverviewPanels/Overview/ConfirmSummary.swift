@@ -1,0 +1,59 @@
+/// What the channels tell about publisher confirms. Publishes and confirms are compared on confirming channels only.
+struct ConfirmSummary: Sendable {
+    /// Channels in confirm mode, and their confirms per second.
+    private(set) var confirming = 0
+    private(set) var rate: Double?
+    /// Publishes that wait for their confirms. Nil on LavinMQ, which counts only frames: acks and nacks alike, and one
+    /// for all the publishes that it answers.
+    private(set) var waiting: Int?
+    /// Channels that wait and get no confirms.
+    private(set) var late = 0
+    /// Publishes per second that get a nack.
+    private(set) var refused = 0.0
+    /// Channels that publish without confirms or transactions, the busiest first.
+    private(set) var unsafe: [ChannelInfo] = []
+
+    /// Nil while the channels are not polled, and if the broker has no statistics of them.
+    init?(_ monitor: MonitorState) {
+        guard let page = monitor.recent(monitor.channels), !monitor.areStatisticsOff else { return nil }
+        if monitor.capabilities?.product != .lavinMQ { waiting = 0 }
+        late = monitor.problems.open.count { $0.kind == .unconfirmed }
+        for channel in page.items {
+            if channel.confirm == true {
+                confirming += 1
+                waiting? &+= channel.messagesUnconfirmed ?? 0
+                if let confirms = channel.messageStats?.confirm?.rate { rate = (rate ?? 0) + confirms }
+                refused += channel.refusedRate ?? 0
+            } else if channel.publishRate > 0, channel.transactional != true {
+                unsafe.append(channel)
+            }
+        }
+        unsafe.sort { $0.publishRate > $1.publishRate }
+    }
+}
+
+extension ChannelInfo {
+    var publishRate: Double { messageStats?.publish?.rate ?? 0 }
+}
+
+extension MonitorState {
+    /// The answer for a list that only some panels poll; nil if the broker's totals are much newer.
+    func recent<Value>(_ sample: Sample<Value>) -> Value? {
+        guard let (listed, counted) = both(sample.sampledAt, overview.sampledAt) else { return sample.value }
+        return counted - listed <= max(sample.interval, .seconds(5)) * 2 ? sample.value : nil
+    }
+
+    /// The alarm that blocks all publishers: "memory" or "disk". Their channels look healthy meanwhile.
+    var blockingAlarm: String? { (nodes.value ?? []).flatMap(NodeRows.alarms).first { $0 != "partition" } }
+
+    /// Why the broker gives no rates; nil if it does.
+    var ratesGap: String? {
+        areStatisticsOff ? "statistics are off" : overview.value?.ratesMode == "none" ? "rates_mode is none" : nil
+    }
+
+    /// A rate of the whole broker. RabbitMQ leaves out the counter of an event that never happened, which is 0.
+    func rate(_ counter: (MessageStats) -> Measured?) -> Double? {
+        guard let stats = overview.value?.messageStats, ratesGap == nil else { return nil }
+        return counter(stats).map(\.rate) ?? (capabilities?.product == .rabbitMQ ? 0 : nil)
+    }
+}

@@ -1,0 +1,149 @@
+/// The rows of the overview's boxes. They are chosen and ordered once for each answer, not for each frame.
+///
+/// Rows are ordered by the magnitude of their mean traffic, and then by name. Exact rates would shuffle them every
+/// second.
+struct Dashboard: Sendable {
+    /// An exchange with the places to which it routes.
+    struct Route: Sendable {
+        let exchange: ExchangeInfo
+        /// Nil if its bindings are unknown.
+        let branches: [Branch]?
+    }
+
+    /// A queue or an exchange, with the keys of all its bindings to one exchange.
+    struct Branch: Sendable {
+        let keys: String
+        let target: ObjectRef
+        /// All that the target receives per second. No broker counts the messages of one binding.
+        let rate: Double?
+    }
+
+    /// The worst first, then the busiest, then the fullest.
+    private(set) var queues: [QueueRow] = [] { didSet { queueTargets = queues.map { .queue($0.id) } } }
+    private(set) var queueTargets: [ObjectRef] = []
+    /// The queues whose consumers may hold deliveries: the stuck ones first, then those nearest to their prefetch.
+    private(set) var unacked: [QueueRow] = []
+    /// The exchanges that have traffic or bindings: those that reach no queue first, then the busiest.
+    private(set) var routes: [Route] = []
+
+    /// The channels that publish or consume.
+    private(set) var clients: [ChannelInfo] = []
+
+    /// The number of samples in a mean.
+    private static let meanSamples = 15
+
+    init() {}
+
+    init(_ monitor: MonitorState, queues rows: [QueueRow], problems: ShownProblems) {
+        fill(monitor, rows)
+        addRoutes(monitor, problems)
+    }
+
+    private mutating func fill(_ monitor: MonitorState, _ rows: [QueueRow]) {
+        queues = Self.ordered(rows, name: \.id) { row in
+            let trouble = row.severity == .critical ? 3 : row.isStalled || row.overflows ? 2 : row.isProblem ? 1 : 0
+            let traffic = Self.mean(row.points) { $0.hasOnlyCounts ? nil : max($0.publish ?? 0, $0.deliver ?? 0) }
+            return [trouble, Self.magnitude(traffic), Self.magnitude(row.queue.messagesReady.map(Double.init))]
+        }
+        let holding = rows.filter {
+            ($0.queue.messagesUnacknowledged ?? 0) > 0 || ($0.unackedLimit ?? .messages(0)) != .messages(0)
+        }
+        unacked = Self.ordered(holding, name: \.id) { row in
+            let held = Self.mean(row.points) { $0.unacknowledged } ?? 0
+            let quarters = row.prefetch.map { Int(min(max(0, held) / Double($0), 1) * 4) } ?? 0
+            return [row.isStalled ? 1 : 0, quarters, Self.magnitude(held) / 2]
+        }
+        let active = (monitor.channels.value?.items ?? []).filter {
+            ($0.messageStats?.publish?.value ?? 0) > 0 || ($0.consumerCount ?? 0) > 0
+        }
+        clients = Self.ordered(active, name: \.name) { channel in
+            let points = monitor.history.object(.channel(channel.name))
+            return [Self.magnitude(Self.mean(points) { ($0.incoming ?? 0) + ($0.outgoing ?? 0) })]
+        }
+    }
+
+    /// Keeps the queues in the order of an earlier dashboard, as under a dialog.
+    mutating func keepOrder(of old: Dashboard) {
+        let fresh = Dictionary(queues.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
+        (queues, unacked) = (old.queues.compactMap { fresh[$0.id] }, old.unacked.compactMap { fresh[$0.id] })
+    }
+
+    private mutating func addRoutes(_ monitor: MonitorState, _ problems: ShownProblems) {
+        let exchanges = monitor.exchanges.value?.items ?? []
+        let wiring = monitor[.wiring].value
+        let targets = Set(wiring?.bindings.values.joined().map(\.destinationID) ?? [])
+        var rates: [ObjectRef: Double] = [:]
+        var places: [ObjectRef: Int] = [:]
+        for exchange in exchanges { rates[.exchange(exchange.id)] = exchange.publishIn?.rate }
+        for (place, row) in queues.enumerated() where targets.contains(row.id) {
+            (rates[.queue(row.id)], places[.queue(row.id)]) = (row.inRate, place)
+        }
+        func branches(_ exchange: ExchangeInfo) -> [Branch]? {
+            guard !exchange.name.isEmpty else { return wiring.flatMap { direct(in: exchange.vhost, $0) } }
+            guard let bindings = wiring?.bindings(from: exchange.id) else { return nil }
+            let byTarget = Dictionary(grouping: bindings) { binding -> ObjectRef in
+                binding.destinationType == .queue ? .queue(binding.destinationID) : .exchange(binding.destinationID)
+            }
+            let hasKeys = exchange.type != "fanout"
+            var branches = byTarget.map { target, bindings in
+                let keys = bindings.prefix(3).map(\.routingKey).filter { hasKeys && !$0.isEmpty }
+                return Branch(keys: keys.joined(separator: " "), target: target, rate: rates[target])
+            }
+            branches = Self.ordered(branches, name: \.target.id) { [-(places[$0.target] ?? queues.count)] }
+            if let name = exchange.alternateExchange {
+                let target = ObjectRef.exchange(ObjectID(vhost: exchange.vhost, name: name))
+                branches.append(Branch(keys: "(else)", target: target, rate: rates[target]))
+            }
+            return branches
+        }
+        let all = exchanges.map { Route(exchange: $0, branches: branches($0)) }
+        func traffic(_ route: Route) -> Double {
+            Self.mean(monitor.history.object(.exchange(route.exchange.id))) { $0.incoming }
+                ?? route.exchange.publishIn?.rate ?? 0
+        }
+        let shown = all.filter { traffic($0) > 0 || $0.branches?.isEmpty == false }
+
+        routes = Self.ordered(shown, name: \.exchange.id) {
+            [problems[.exchange($0.exchange.id)].count, Self.magnitude(traffic($0))]
+        }
+    }
+
+    /// The queues that get messages and have no binding, so that only the default exchange can reach them.
+    private func direct(in vhost: String, _ wiring: Wiring) -> [Branch]? {
+        guard wiring.hasAllBindings else { return nil }
+        let bound = Set(wiring.bindings.values.joined().filter { $0.destinationType == .queue }.map(\.destinationID))
+        let fed = queues.filter { row in
+            row.id.vhost == vhost && !bound.contains(row.id) && (Self.mean(row.points) { $0.publish } ?? 0) > 0
+        }
+        return fed.isEmpty ? nil : fed.map { Branch(keys: "", target: .queue($0.id), rate: $0.queue.rate(\.publish)) }
+    }
+
+    /// Sorts by ranks, the highest first, and then by name.
+    private static func ordered<Item, Name: Comparable>(
+        _ items: [Item], name: (Item) -> Name, ranks: (Item) -> [Int]
+    ) -> [Item] {
+        let (names, ranks) = (items.map(name), items.map(ranks))
+        return items.indices.sorted {
+            ranks[$0] == ranks[$1] ? names[$0] < names[$1] : ranks[$1].lexicographicallyPrecedes(ranks[$0])
+        }.map { items[$0] }
+    }
+
+    private static func mean<Point>(_ points: Ring<Point>, _ figure: (Point) -> Double?) -> Double? {
+        var (sum, count) = (0.0, 0.0)
+        for point in points.suffix(meanSamples) {
+            if let value = figure(point) { (sum, count) = (sum + value, count + 1) }
+        }
+        return count == 0 ? nil : sum / count
+    }
+
+    /// 0 for nothing, and one more for each doubling.
+    private static func magnitude(_ value: Double?) -> Int {
+        guard let value, value.isFinite, value > 0 else { return 0 }
+        return 1 + Int((value + 1).exponent)
+    }
+}
+
+extension QueueRow {
+    /// How many deliveries its consumers may hold together; nil if that is unknown or unlimited.
+    var prefetch: Int? { if case .messages(let limit)? = unackedLimit, limit > 0 { limit } else { nil } }
+}

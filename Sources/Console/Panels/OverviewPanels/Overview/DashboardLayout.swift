@@ -1,0 +1,95 @@
+/// Where the boxes of the overview are.
+///
+/// A full layout has four bands: the charts, the problems, queues beside exchanges, and the nodes. The lists get the
+/// rows that they need. Spare rows make the charts taller, and then add boxes. A small panel stacks the boxes that fit.
+package struct DashboardLayout {
+    /// The smallest panel with a full layout.
+    private static let full = Size(columns: 72, rows: 17)
+    /// The rows of a border.
+    private static let frame = 2
+    /// The fewest rows for a box that only a large screen has.
+    private static let minExtra = 4
+
+    /// The boxes on the screen.
+    private(set) var areas: [DashboardBox: Rect] = [:]
+    /// The charts of the selected queue and of the selected exchange, if there is room.
+    private(set) var queueCharts: Rect?
+    private(set) var exchangeCharts: Rect?
+    /// Whether the first row has the totals, because the box of messages is not on the screen.
+    private(set) var hasTotalsLine = false
+
+    /// `wanted` gives the number of rows that show all that a box has.
+    init(_ size: Size, focus: DashboardBox, wanted: (DashboardBox) -> Int) {
+        if size.columns < Self.full.columns || size.rows < Self.full.rows {
+            stack(size, focus: focus, wanted: wanted)
+            return
+        }
+        let (width, height) = (size.columns, size.rows)
+        let nodes = Self.frame + min(wanted(.nodes), height < 26 ? 1 : height / 7)
+        let leastTop = height < 22 ? 4 : max(5, height / 4)
+        let problems = Self.frame + min(wanted(.attention), max(4, height / 5), height - nodes - leastTop - 8)
+        let rest = height - nodes - problems
+        let (queues, exchanges) = (Self.frame + wanted(.queues), Self.frame + wanted(.exchanges))
+        var top = max(leastTop, min(height / 3, rest - max(queues, exchanges)))
+        // Too few rows for the charts of a queue would stay blank, so the upper charts give what is missing.
+        if rest - top > queues, rest - queues - Self.minExtra >= leastTop {
+            top = min(top, rest - queues - Self.minExtra)
+        }
+        let middle = rest - top
+
+        let side = width < 100 ? 28 : width * 3 / 10
+        let first = width - 2 * side
+        areas[.messages] = Rect(column: 0, row: 0, columns: first, rows: top)
+        areas[.confirms] = Rect(column: first, row: 0, columns: side, rows: top)
+        areas[.unacked] = Rect(column: first + side, row: 0, columns: side, rows: top)
+        areas[.attention] = Rect(column: 0, row: top, columns: width, rows: problems)
+        areas[.nodes] = Rect(column: 0, row: height - nodes, columns: width, rows: nodes)
+
+        let split = width < 100 ? width - side : width * 64 / 100
+        var left = Rect(column: 0, row: top + problems, columns: split, rows: middle)
+        // An empty list has nothing to chart, so it keeps the rows.
+        areas[.queues] = Self.take(wanted(.queues) > 1 ? queues : middle, from: &left)
+        queueCharts = left.rows > 0 ? left : nil
+        var right = Rect(column: split, row: top + problems, columns: width - split, rows: middle)
+        areas[.exchanges] = Self.take(wanted(.exchanges) > 1 ? exchanges : middle, from: &right)
+        if right.rows > 0, wanted(.clients) > 1 {
+            areas[.clients] = Self.take(Self.frame + wanted(.clients), from: &right)
+        }
+        exchangeCharts = right.rows > 0 ? right : nil
+    }
+
+    /// Cuts rows off the top of an area. Takes all if the rest is too low for another box.
+    private static func take(_ rows: Int, from area: inout Rect) -> Rect {
+        let rows = area.rows - rows < minExtra ? area.rows : rows
+        let taken = Rect(column: area.column, row: area.row, columns: area.columns, rows: rows)
+        area = Rect(column: area.column, row: taken.endRow, columns: area.columns, rows: area.rows - rows)
+        return taken
+    }
+
+    /// Stacks the first boxes in the order of the Tab key. The box with the focus is always among them.
+    private mutating func stack(_ size: Size, focus: DashboardBox, wanted: (DashboardBox) -> Int) {
+        let order = DashboardBox.allCases.filter { $0 != .clients }
+        var rows: [DashboardBox: Int] = [:]
+        var spare = size.rows - 1
+        for box in [focus] + order where rows[box] == nil {
+            let least = Self.frame + min(wanted(box), 3)
+            guard least <= spare || box == focus else { continue }
+            rows[box] = min(least, max(0, spare))
+            spare -= min(least, max(0, spare))
+        }
+        hasTotalsLine = rows[.messages] == nil
+        if !hasTotalsLine { spare += 1 }
+        for box in [focus] + order {
+            guard let has = rows[box] else { continue }
+            let more = max(0, min(spare, Self.frame + wanted(box) - has))
+            (rows[box], spare) = (has + more, spare - more)
+        }
+        rows[hasTotalsLine ? focus : .messages, default: 0] += max(0, spare)
+        var row = hasTotalsLine ? 1 : 0
+        for box in DashboardBox.allCases {
+            guard let height = rows[box] else { continue }
+            areas[box] = Rect(column: 0, row: row, columns: size.columns, rows: height)
+            row += height
+        }
+    }
+}

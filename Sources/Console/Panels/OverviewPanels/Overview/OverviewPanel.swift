@@ -1,0 +1,264 @@
+import WarrenRecording
+
+/// The broker at a glance, as a dashboard of boxes. One box has the focus, and the keys act on its selected row.
+package struct OverviewPanel: BackgroundPanel {
+    package static let title = PanelTitle(tab: "Overview", key: "1", summary: "the broker at a glance")
+    package static let polls: Set<Resource> = [.list(.channels), .list(.exchanges), .list(.wiring)]
+    package static let actions = PanelActions(
+        list: [.nextBox, .previousBox, .chartSpan, .declareQueue, .filter, .undo, .mute] + rowActions.map(\.0))
+
+    /// The actions on the selected row, each with the panels whose objects it takes.
+    private static let rowActions: [(Action, [PanelID])] = [
+        (.purgeQueue, [.queues]), (.deleteQueue, [.queues]), (.browse, [.queues]), (.move, [.queues]),
+        (.bind, [.queues, .exchanges]), (.publish, [.queues, .exchanges]), (.closeConnection, [.channels]),
+        (.faultMenu, [.nodes]), (.restartNode, [.nodes]),
+    ]
+
+    var dashboard = Dashboard()
+    var traffic = TrafficLog()
+    package var span = TrafficLog.Span.minute
+    var ranking = QueueRanking()
+    /// The box and the rows that the user has chosen.
+    private var chosenBox: DashboardBox?
+    private var chosenRows: [DashboardBox: ObjectRef] = [:]
+    /// A queue that the user has declared here and that is not listed yet.
+    private var declared: (id: QueueID, at: Duration)?
+
+    /// A list that lacks a declared queue after this time will not have it.
+    private static let maxListingTime: Duration = .seconds(30)
+
+    package init() {}
+
+    /// A row without figures for the declared queue, until the loaded rows have the queue.
+    private mutating func unlisted(among rows: [QueueRow], _ state: any PanelContext) -> [QueueRow] {
+        guard let (id, time) = declared, !rows.contains(where: { $0.id == id }),
+            (state.monitor.queues.sampledAt ?? time) - time < Self.maxListingTime
+        else {
+            declared = nil
+            return []
+        }
+        return [QueueRow(QueueInfo(vhost: id.vhost, name: id.name), QueueContext(state))]
+    }
+
+    package mutating func select(_ ref: ObjectRef?, in box: DashboardBox) {
+        chosenBox = box
+        if let ref { chosenRows[box] = ref }
+    }
+
+    // MARK: Data
+
+    package static func freshness(_ state: any PanelContext) -> Freshness {
+        var freshness = Freshness(state.monitor.overview)
+        // If the broker refuses the nodes, the overview shows that in their place.
+        if freshness.error == nil, let error = state.monitor.nodes.error, !error.isRefusal { freshness.error = error }
+        return freshness
+    }
+
+    package static func refusal(_ state: any PanelContext) -> EndpointError? { state.monitor.overview.refusal }
+
+    package static func write(_ state: any PanelContext, to document: inout SnapshotDocument) {
+        document.add("overview", state.monitor.overview.value)
+        document.add("nodes", answer: state.monitor.nodes)
+    }
+
+    /// A queue that the user has declared here is selected at once, so that the next key cannot hit another queue.
+    package mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect] {
+        guard state.panel == .overview, !state.showsPast else { return [] }
+        let effects = ranking.follow(state.monitor, at: state.now)
+        guard let awaited = state.queues.awaited else { return effects }
+        select(awaited, in: .queues)
+        declared = (awaited.id, state.now)
+        afterAnswer(state, hasSameLists: false)
+        return [.await(nil, in: .queues)] + effects
+    }
+
+    /// Notes the traffic, and makes the rows of the overview if it is open.
+    package mutating func afterAnswer(_ state: any PanelContext, hasSameLists: Bool) {
+        if state.showsPast, state.isReplay { traffic = TrafficLog() }
+        if !state.showsPast || state.isReplay {
+            traffic.record(state.monitor, waiting: ConfirmSummary(state.monitor)?.waiting)
+        }
+        guard state.panel == .overview, !hasSameLists else { return }
+        let (old, rows) = (dashboard, state.loadedQueues)
+        dashboard = Dashboard(state.monitor, queues: rows + unlisted(among: rows, state), problems: state.problems)
+        if state.dialog?.freezesRows == true { dashboard.keepOrder(of: old) }
+    }
+
+    package static func clients(_ state: any PanelContext) -> [Client] {
+        let target = target(state)
+        return target?.panel == .channels ? ChannelsPanel.clients(of: target, state.monitor) : state.clientsAtFault
+    }
+
+    /// The queues that a broker with many of them is asked for one by one.
+    package static func queuesToRead(_ state: any PanelContext) -> [QueueID] {
+        let own = state[Self.self]
+        let shown = [DashboardBox.queues, .unacked].flatMap { slots(of: $0, state).map(\.ref.id) }
+        var seen: Set<QueueID> = []
+        let chosen = own.chosenRows[.queues].map { [$0.id] } ?? []
+        return (chosen + shown + own.ranking.candidates).filter { seen.insert($0).inserted }
+    }
+
+    // MARK: Focus and selection
+
+    /// The box that receives the keys. Until the user chooses, that is the problems if there are any.
+    package static func focus(_ state: any PanelContext) -> DashboardBox {
+        let box =
+            state[Self.self].chosenBox ?? (state.verdict.alarms.isEmpty && state.problem == nil ? .queues : .attention)
+        return box == .clients && layout(state, focus: .queues).areas[box] == nil ? .queues : box
+    }
+
+    package static func layout(_ state: any PanelContext, focus: DashboardBox) -> DashboardLayout {
+        DashboardLayout(state.panelSize, focus: focus) { $0.view(state).wantedRows }
+    }
+
+    /// The selected row of a box; by default the first.
+    private static func selection(in box: DashboardBox, _ state: any PanelContext) -> ObjectRef? {
+        let (targets, chosen) = (box.view(state).targets, state[Self.self].chosenRows[box])
+        return chosen.flatMap { targets.contains($0) ? $0 : nil } ?? targets.first
+    }
+
+    private static func slots(of box: DashboardBox, _ state: any PanelContext) -> [Slot] {
+        guard let area = layout(state, focus: focus(state)).areas[box] else { return [] }
+        return box.view(state).slots(TitledBox.inside(area).size, selected: selection(in: box, state))
+    }
+
+    /// The selected row of the box that has the focus.
+    package static func selection(_ state: any PanelContext) -> ObjectRef? { selection(in: focus(state), state) }
+
+    package static func target(_ state: any PanelContext) -> ObjectRef? { selection(state).flatMap(state.object) }
+
+    package static func refusal(of action: Action, _ state: any PanelContext) -> String? {
+        if action == .closeConnection, !state.clientsAtFault.isEmpty { return nil }
+        guard let kinds = rowActions.first(where: { $0.0 == action })?.1 else { return nil }
+        guard let ref = target(state), kinds.contains(ref.panel) else {
+            if action == .closeConnection { return "no client is selected, and none is at fault here" }
+            let box = kinds[0] == .nodes ? "Nodes" : "Queues"
+            return "no \(kinds[0].noun ?? "row") is selected; \(state.keyName(of: .nextBox)) leads to the box \(box)"
+        }
+        return nil
+    }
+
+    package mutating func perform(_ action: Action, _ state: any PanelContext) -> [PanelEffect]? {
+        let (box, ref) = (Self.focus(state), Self.selection(state))
+        if let step = action.step?.lines(height: Self.slots(of: box, state).count) {
+            let targets = box.view(state).targets
+            guard let here = targets.firstIndex(where: { $0 == ref }) else { return [] }
+            select(targets[min(max(0, here + step), targets.count - 1)], in: box)
+            return [.selectionMoved]
+        }
+        // The boxes show too few rows to filter them, so their panel does that.
+        if action == .filter { return [.enter(box == .attention ? .queues : box.panel, at: nil), .perform(.filter)] }
+        // The row stays selected while the user works with it.
+        if action.needsSelection { select(ref, in: box) }
+        guard action == .open else { return nil }
+        if let ref, state.problem(at: ref) != nil { return [.open(ref)] }
+        return [.enter(box.panel, at: ref?.panel == box.panel && box != .attention ? ref : nil)]
+    }
+
+    /// Moves the focus to the next or the previous box. A small screen brings that box into view.
+    fileprivate static func turn(_ step: Int, _ state: any PanelContext) -> [PanelEffect] {
+        let here = focus(state)
+        let hasClients = layout(state, focus: here).areas[.clients] != nil
+        let boxes = DashboardBox.allCases.filter { $0 != .clients || hasClients }
+        let place = (boxes.firstIndex(of: here) ?? 0) + step + boxes.count
+        return [change { $0.select(nil, in: boxes[place % boxes.count]) }]
+    }
+
+    /// A click focuses a box and selects a row. A click on the selected row opens it.
+    package mutating func click(column: Int, row: Int, _ state: any PanelContext) -> [PanelEffect]? {
+        func hits(_ area: Rect, _ column: Int, _ row: Int) -> Bool {
+            (area.column..<area.endColumn).contains(column) && (area.row..<area.endRow).contains(row)
+        }
+        let (focused, selected) = (Self.focus(state), Self.selection(state))
+        guard let (box, area) = Self.layout(state, focus: focused).areas.first(where: { hits($0.value, column, row) })
+        else { return [] }
+        let inside = TitledBox.inside(area)
+        let slot = Self.slots(of: box, state).first { hits($0.area, column - inside.column, row - inside.row) }
+        select(slot?.ref, in: box)
+        return [.selectionMoved] + (box == focused && slot != nil && slot?.ref == selected ? [.perform(.open)] : [])
+    }
+
+    // MARK: Drawing
+
+    package static func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
+        let focus = focus(state)
+        let layout = layout(state, focus: focus)
+        if layout.hasTotalsLine { canvas.put(MessagesBox(state).line, column: 1, row: 0) }
+        for (box, area) in layout.areas {
+            draw(box, in: area, hasFocus: box == focus && !state.isSnapshot, state, &canvas)
+        }
+        if let area = layout.queueCharts {
+            let selected = target(state).flatMap { $0.panel == .queues ? $0 : nil } ?? selection(in: .queues, state)
+            SelectionCharts.draw(queue: selected?.id, state, in: area, &canvas)
+        }
+        if let area = layout.exchangeCharts {
+            SelectionCharts.draw(exchange: selection(in: .exchanges, state)?.id, state, in: area, &canvas)
+        }
+        for case let area? in [layout.queueCharts, layout.exchangeCharts] where state.showsOldFigures {
+            canvas.restyle(TitledBox.inside(area), .stale)
+        }
+    }
+
+    private static func draw(
+        _ box: DashboardBox, in area: Rect, hasFocus: Bool, _ state: any PanelContext, _ canvas: inout Canvas
+    ) {
+        let (view, inside, selected) = (box.view(state), TitledBox.inside(area), selection(in: box, state))
+        let slots = view.slots(inside.size, selected: selected)
+        var border = view.border(inside.size, slots)
+        border.key = state.isSnapshot ? nil : border.key ?? state.keyName(opening: box.panel)
+        border.isFocused = hasFocus
+        canvas.draw(border, in: area) { view.draw(slots, &$0) }
+        if box != .attention, state.showsOldFigures || view.isStale { canvas.restyle(inside, .stale) }
+        guard hasFocus, let slot = slots.first(where: { $0.ref == selected })?.area else { return }
+        let line = Rect(
+            column: inside.column + slot.column - 1, row: inside.row + slot.row, columns: slot.columns + 2, rows: 1)
+        canvas.put(">", .key, column: line.column, row: line.row)
+        let look = canvas.style(.selection)
+        canvas.draw { frame in
+            for column in line.column..<line.endColumn {
+                // A reversed sparkline would show what is missing.
+                let isChart = ("▁"..."█").contains(frame[column, line.row].text)
+                frame.restyle(Rect(column: column, row: line.row, columns: 1, rows: 1)) {
+                    $0 = $0.on(look.background).adding(isChart ? [] : look.attributes.intersection(.reverse))
+                }
+            }
+        }
+    }
+}
+
+extension Action {
+    static let nextBox = Action(
+        name: "next-box", defaultKeys: [.tab], label: "next box",
+        description: "move the focus to the next box",
+        group: .move, footerRank: 1,
+        run: { OverviewPanel.turn(1, $0) })
+
+    static let previousBox = Action(
+        name: "previous-box", defaultKeys: [.backTab], label: "previous box",
+        description: "move the focus to the previous box",
+        group: .move,
+        run: { OverviewPanel.turn(-1, $0) })
+
+    static let chartSpan = Action(
+        name: "span", defaultKeys: ["t"], label: "span",
+        description: "charts over 1 minute, 10 minutes or 1 hour",
+        group: .view, footerRank: 6,
+        run: { _ in [OverviewPanel.change { $0.span = $0.span.next }] })
+}
+
+extension PanelContext {
+
+    /// All loaded queues with their consumers, even if their list is filtered.
+    fileprivate var loadedQueues: [QueueRow] {
+        let (wiring, context) = (monitor[.wiring].value, QueueContext(self))
+        let unlisted = (monitor.counted?.offPage ?? []).map { QueueRow($0, context) }
+        return (queues.loaded.compactMap(\.queueRow) + unlisted).map { row in
+            guard row.queue.consumers != 0, row.queue.consumerDetails == nil,
+                let consumers = wiring?.consumers(of: row.queue)
+            else { return row }
+            var queue = row.queue
+            queue.consumerDetails = consumers
+            return QueueRow(queue, context)
+        }
+    }
+}

@@ -1,0 +1,77 @@
+/// Chooses which of many queues the overview reads in full: the fullest, those with most unacked, and the busiest.
+///
+/// The counts of all queues have no rates. Only the broker can rank by rate, and for that RabbitMQ collects the
+/// statistics of every queue. So it is asked seldom, and only for the names.
+struct QueueRanking: Sendable {
+    /// How many queues each ranking names.
+    static let places = 10
+    private static let minInterval: Duration = .seconds(120)
+    /// The time between two requests is at least this many times the reply time.
+    private static let replyShare = 100
+
+    private var byCounts: [QueueID] = []
+    private var countedAt: Duration?
+    private var busiest: [QueueID] = []
+    private var vhost: String?
+    /// When the open request was sent.
+    private var askedAt: Duration?
+    private var dueAt = Duration.zero
+    /// When the broker last ranked by rate; nil if it has not.
+    private(set) var rankedAt: Duration?
+
+    /// The queues to read besides those on the screen.
+    var candidates: [QueueID] { busiest + byCounts }
+
+    /// Follows the counts, and returns the request that is due.
+    mutating func follow(_ monitor: MonitorState, at now: Duration) -> [PanelEffect] {
+        if vhost != monitor.wantedQueues.vhost {
+            self = QueueRanking()
+            vhost = monitor.wantedQueues.vhost
+        }
+        guard let entries = monitor.counted?.counts.entries else { return [] }
+        if countedAt != monitor.queues.sampledAt {
+            countedAt = monitor.queues.sampledAt
+            byCounts = Self.top(entries) { $0.ready } + Self.top(entries) { $0.unacknowledged }
+        }
+        guard askedAt == nil, now >= dueAt, monitor.status == .live, !monitor.isPaused,
+            (monitor.overview.value?.messageStats.publish?.rate ?? 0) > 0
+        else { return [] }
+        askedAt = now
+        return [.request(RankByRate(vhost: vhost))]
+    }
+
+    private static func top(_ entries: [QueueCounts.Entry], by count: (QueueCounts.Entry) -> Int?) -> [QueueID] {
+        entries.filter { count($0) ?? 0 > 0 }.sorted { count($0) ?? 0 > count($1) ?? 0 }.prefix(places).map(\.id)
+    }
+
+    /// Stores the broker's answer; nil if it could not sort. The box then says that the rates are not ranked.
+    mutating func receive(_ queues: [QueueID]?, vhost: String?, at now: Duration) {
+        guard vhost == self.vhost, let askedAt else { return }
+        (self.askedAt, dueAt) = (nil, now + max(Self.minInterval, (now - askedAt) * Self.replyShare))
+        if let queues { (busiest, rankedAt) = (queues, now) }
+    }
+}
+
+/// Asks for the queues with the most publishes.
+struct RankByRate: Request {
+    let vhost: String?
+
+    func send(_ context: BrokerServices) {
+        Task {
+            let queues = await busiest(at: context.endpoint)
+            context.post([
+                OverviewPanel.update { own, state in
+                    own.ranking.receive(queues, vhost: vhost, at: state.now)
+                    return []
+                }
+            ])
+        }
+    }
+
+    private func busiest(at endpoint: any Inspecting) async -> [QueueID]? {
+        let request = QueuePageRequest(
+            pageSize: QueueRanking.places * 2, sort: .publishRate, descending: true, vhost: vhost)
+        guard let page = try? await endpoint.queues(request), !page.isUnsorted else { return nil }
+        return page.items.filter { $0.rate(\.publish) ?? 0 > 0 }.map(\.id)
+    }
+}

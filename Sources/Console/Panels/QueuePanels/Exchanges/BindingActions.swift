@@ -1,0 +1,132 @@
+import WarrenChanges
+
+extension Action {
+    /// The Queues panel offers it too: it binds the selected queue.
+    package static let bind = Action(
+        name: "bind", defaultKeys: ["b"], label: "bind",
+        description: "bind a queue or an exchange to an exchange",
+        group: .change, isDangerous: true, needsSelection: true,
+        needs: [QueueCheck.addressable.need, QueueCheck.notExclusive.need, .notDefaultExchange], footerRank: 7,
+        naming: .target,
+        run: { state in
+            if let queue = state.targetQueue { return [.form(.bind(to: queue, at: state.now))] }
+            return state.act(on: state.targetExchange) { [.form(.bind(from: $0, at: state.now))] }
+        })
+
+    static let unbind = Action(
+        name: "unbind", defaultKeys: ["x"], label: "unbind",
+        description: "remove the selected binding",
+        group: .change, isDangerous: true, needsSelection: true, needs: [.selectedBinding], footerRank: 3,
+        run: { state in state.act(on: state.targetBinding) { [.confirm(.unbind($0))] } })
+}
+
+extension Precondition {
+    fileprivate static let notDefaultExchange = Precondition { state in
+        state.targetExchange?.name == ""
+            ? "the default exchange cannot be bound: it reaches every queue by name" : nil
+    }
+
+    fileprivate static let selectedBinding = Precondition { state in
+        state.targetBinding == nil ? "choose a binding with ↑↓ first; default bindings cannot be removed" : nil
+    }
+}
+
+extension PanelContext {
+    /// The binding that is selected in an open exchange.
+    var targetBinding: BindingInfo? { list.opened == nil ? nil : list.detail.link?.binding }
+}
+
+extension Mutation {
+    /// Adds a binding.
+    package static func bind(_ binding: BindingInfo) -> Mutation {
+        Mutation(
+            words: Words(verb: "bind", inProgress: "Binding", noun: "binding", title: binding.title),
+            target: binding.destinationID,
+            logged: binding.logged,
+            perform: { context throws(EndpointError) in
+                try await context.endpoint.bind(binding)
+                return .accepted
+            }, evidence: .binding(binding))
+    }
+
+    /// Removes a binding.
+    static func unbind(_ binding: BindingInfo) -> Mutation {
+        Mutation(
+            words: Words(verb: "unbind", inProgress: "Unbinding", noun: "binding", title: binding.title),
+            target: binding.destinationID,
+            logged: binding.logged,
+            readBlastRadius: { endpoint throws(EndpointError) in
+                guard try await endpoint.bindings(.fromExchange(binding.sourceID)).contains(binding) else {
+                    throw .notFound("the binding from '\(binding.source)' to '\(binding.destination)'")
+                }
+                return BlastRadius(effects: try await .read(.unbind(binding), at: endpoint)) { _ in
+                    [binding.removalSentence]
+                }
+            },
+            perform: { context throws(EndpointError) in
+                try await context.endpoint.unbind(binding)
+                return .accepted
+            }, evidence: .targetIsGone)
+    }
+}
+
+extension BindingInfo {
+    fileprivate var title: String { "\(source) → \(destination)" }
+
+    fileprivate var logged: [String: JSONValue] {
+        [
+            "source": .string(source), "destination_type": .string(destinationType.rawValue),
+            "routing_key": .string(routingKey), "arguments": .object(arguments),
+        ]
+    }
+
+    fileprivate var removalSentence: String {
+        let key = routingKey.isEmpty ? "without a key" : "with key \(routingKey)"
+        let pairs = arguments.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
+        let with = pairs.isEmpty ? "" : " and \(pairs.joined(separator: " "))"
+        return "Messages \(key)\(with) no longer go from \(source) to \(destination)."
+    }
+}
+
+extension Form {
+    /// Binds a queue or an exchange to a given exchange.
+    package static func bind(from source: ObjectID, at now: Duration) -> Form {
+        typealias Kind = BindingInfo.Destination
+        return Form(
+            "Bind to \(source.name)", verb: "Bind",
+            fields: [
+                .text(.queue).completing(
+                    .destinations(in: source.vhost, exchangesIf: { $0[.kind].chosen(Kind.self) == .exchange })),
+                .choice(.kind, [Kind.queue, .exchange]), .text(.routingKey),
+                .arguments(.arguments, known: .bindingArguments),
+            ], at: now
+        ) { fields throws(Problem) in
+            if fields[.queue].text.isEmpty { throw Problem(.queue, "enter the destination queue or exchange") }
+            try check(key: fields[.routingKey].text, field: .routingKey)
+            return .bind(
+                BindingInfo(
+                    vhost: source.vhost, source: source.name, destination: fields[.queue].text,
+                    destinationType: fields[.kind].chosen(Kind.self) ?? .queue, routingKey: fields[.routingKey].text,
+                    arguments: try arguments(fields[.arguments].text, field: .arguments, known: .bindingArguments)))
+        }
+    }
+
+    /// Binds a given queue to an exchange.
+    package static func bind(to queue: QueueID, at now: Duration) -> Form {
+        Form(
+            "Bind \(queue.name)", verb: "Bind",
+            fields: [
+                .text(.exchange).completing(.exchanges(in: queue.vhost)), .text(.routingKey),
+                .arguments(.arguments, known: .bindingArguments),
+            ], at: now
+        ) { fields throws(Problem) in
+            if fields[.exchange].text.isEmpty { throw Problem(.exchange, "enter the source exchange") }
+            try check(key: fields[.routingKey].text, field: .routingKey)
+            return .bind(
+                BindingInfo(
+                    vhost: queue.vhost, source: fields[.exchange].text, destination: queue.name,
+                    routingKey: fields[.routingKey].text,
+                    arguments: try arguments(fields[.arguments].text, field: .arguments, known: .bindingArguments)))
+        }
+    }
+}

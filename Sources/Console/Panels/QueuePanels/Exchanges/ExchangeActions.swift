@@ -1,0 +1,186 @@
+package import WarrenChanges
+
+extension Action {
+    static let tree = Action(
+        name: "tree", defaultKeys: ["t", .function(5)], label: "tree",
+        description: "show exchanges, bindings and queues as a tree",
+        group: .view, footerRank: 3,
+        run: { [.open(.tree(from: $0.list.opened == nil ? nil : $0.targetExchange))] })
+
+    static let declareExchange = Action(
+        name: "declare-exchange", defaultKeys: ["c"], label: "declare",
+        description: "declare an exchange",
+        group: .change, isDangerous: true, footerRank: 2,
+        run: { state in
+            let vhost = state.pageRequest.vhost ?? state.targetExchange?.vhost ?? "/"
+            return [.form(.declareExchange(vhost: vhost, at: state.now))]
+        })
+
+    static let deleteExchange = Action(
+        name: "delete-exchange", defaultKeys: [.control("d")], label: "delete",
+        description: "delete the exchange with its bindings",
+        group: .change, isDangerous: true, needsSelection: true, needs: [.deletableExchange], footerRank: 4,
+        naming: .target,
+        run: { state in state.act(on: state.targetExchange) { [.confirm(.deleteExchange($0))] } })
+
+    /// The Queues panel offers it too: it publishes to a queue through the default exchange.
+    package static let publish = Action(
+        name: "publish", defaultKeys: ["P"], label: "publish",
+        description: "publish a message",
+        group: .change, isDangerous: true, needsSelection: true, needs: [.notInternal, QueueCheck.hasMajority.need],
+        footerRank: 6, naming: .target,
+        run: { state in
+            let (queue, bodies) = (state.targetQueue, state[ExchangesPanel.self].publishedBodies)
+            return state.act(on: queue.map { ObjectID(vhost: $0.vhost, name: "") } ?? state.targetExchange) {
+                [.form(.publish(to: $0, key: queue?.name ?? "", after: bodies, at: state.now))]
+            }
+        })
+}
+
+extension Precondition {
+    fileprivate static let deletableExchange = Precondition { state in
+        guard let name = state.targetExchange?.name, name.isEmpty || name.hasPrefix("amq.") else { return nil }
+        return "built-in exchanges cannot be deleted"
+    }
+
+    fileprivate static let notInternal = Precondition { state in
+        guard let id = state.targetExchange else { return nil }
+        let exchange = state.monitor.exchanges.value?.items.first { $0.id == id }
+        return exchange?.internal == true ? "it is internal: only other exchanges publish to it" : nil
+    }
+}
+
+extension PanelContext {
+    /// The selected or open exchange.
+    var targetExchange: ObjectID? { target(as: ObjectRef.exchange) }
+}
+
+extension Mutation {
+    static func declareExchange(_ id: ObjectID, _ settings: ExchangeSettings) -> Mutation {
+        Mutation(
+            words: Words(verb: "declare", inProgress: "Declaring", noun: "exchange", title: id.name),
+            target: id,
+            logged: [
+                "type": .string(settings.type), "durable": .bool(settings.durable),
+                "auto_delete": .bool(settings.autoDelete), "internal": .bool(settings.internal),
+                "arguments": .object(settings.arguments),
+            ],
+            perform: { context throws(EndpointError) in
+                try await context.endpoint.declareExchange(vhost: id.vhost, name: id.name, settings: settings)
+                return .accepted
+            }, evidence: .exchange(id, exists: true), creates: .exchange(id))
+    }
+
+    /// Deletes an exchange with its bindings.
+    static func deleteExchange(_ id: ObjectID) -> Mutation {
+        Mutation(
+            words: Words(verb: "delete", inProgress: "Deleting", noun: "exchange", title: id.name),
+            target: id,
+            readBlastRadius: { endpoint throws(EndpointError) in
+                // Fails if the exchange does not exist.
+                let effects = try await SideEffects.read(.deleteExchange(id), at: endpoint)
+                let page = try await endpoint.exchanges(ListRequest(nameFilter: id.name, vhost: id.vhost))
+                return .deleting(exchange: page.items.first { $0.id == id }, effects: effects)
+            },
+            perform: { context throws(EndpointError) in
+                try await context.endpoint.deleteExchange(vhost: id.vhost, name: id.name, ifUnused: false)
+                return .accepted
+            },
+            evidence: .exchange(id, exists: false), removes: .exchange(id))
+    }
+
+    package static func publish(_ id: ObjectID, _ message: OutgoingMessage) -> Mutation {
+        Mutation(
+            words: Words(
+                verb: "publish to", inProgress: "Publishing to", noun: "exchange",
+                title: id.name.isEmpty ? message.routingKey : id.name, button: "Publish"),
+            target: id,
+            logged: ["routing_key": .string(message.routingKey), "payload_bytes": .integer(message.payload.count)],
+            request: message,
+            readBlastRadius: { endpoint throws(EndpointError) in
+                BlastRadius(effects: try await .read(.publish(to: id, key: message.routingKey), at: endpoint)) { age in
+                    ["The message goes to a queue with a length limit (\(age))."]
+                }
+            },
+            asksOnSideEffects: true,
+            willStart: { _ in
+                let body = String(decoding: message.payload, as: UTF8.self)
+                return [ExchangesPanel.change { $0.remember(body) }]
+            },
+            perform: { context throws(EndpointError) in
+                .published(routed: try await context.endpoint.publish(message, vhost: id.vhost, exchange: id.name))
+            })
+    }
+}
+
+extension BlastRadius {
+    package static func deleting(exchange: ExchangeInfo?, effects: SideEffects) -> BlastRadius {
+        BlastRadius(effects: effects) { age in
+            var sentences = [
+                "\(effects.bindings.isEmpty ? "Nothing is bound to it" : "Deletes the exchange") (\(age))."
+            ]
+            if let rate = exchange?.publishIn?.rate, rate > 0 {
+                sentences.append(
+                    "\(Figures.rate(rate))/s are published to it: the publishers' channels will be closed.")
+            }
+            return sentences
+        }
+    }
+}
+
+extension Form {
+    static func declareExchange(vhost: String, at now: Duration) -> Form {
+        Form(
+            "Declare an exchange", verb: "Declare",
+            fields: [
+                .text(.name), .vhost(vhost), .choice(.type, ["direct", "fanout", "topic", "headers"]),
+                .flag(.durable, true), .flag(.autoDelete, false), .flag(.isInternal, false),
+                .text(.alternate).completing(.exchanges()).hint("the exchange that gets what this one cannot route"),
+                .arguments(.arguments, known: .exchangeArguments),
+            ], at: now
+        ) { fields throws(Problem) in
+            try check(name: fields[.name].text, field: .name, what: "an exchange")
+            if fields[.vhost].text.isEmpty { throw Problem(.vhost, "a vhost is needed; the default one is \"/\"") }
+            var arguments = try arguments(fields[.arguments].text, field: .arguments, known: .exchangeArguments)
+            if !fields[.alternate].text.isEmpty { arguments["alternate-exchange"] = .string(fields[.alternate].text) }
+            return .declareExchange(
+                ObjectID(vhost: fields[.vhost].text, name: fields[.name].text),
+                ExchangeSettings(
+                    type: fields[.type].text, durable: fields[.durable].isOn, autoDelete: fields[.autoDelete].isOn,
+                    internal: fields[.isInternal].isOn, arguments: arguments))
+        }
+    }
+
+    /// Publishes one message. `bodies` are the earlier ones, the newest first.
+    package static func publish(to exchange: ObjectID, key: String, after bodies: [String] = [], at now: Duration)
+        -> Form
+    {
+        Form(
+            "Publish to \(exchange.name.isEmpty ? "the default exchange" : exchange.name)", verb: "Publish",
+            fields: [
+                exchange.name.isEmpty
+                    ? .text(.routingKey, key).completing(.queues(in: exchange.vhost)) : .text(.routingKey, key),
+                .lines(.body, earlier: bodies), .flag(.persistent, true),
+                .suggestion(.contentType, "text/plain").completing(.fixed(["application/json", "text/plain"])),
+                .text(.headers).hint("name=value pairs with spaces between them"),
+            ], at: now
+        ) { fields throws(Problem) in
+            try check(key: fields[.routingKey].text, field: .routingKey)
+            if exchange.name.isEmpty, fields[.routingKey].text.isEmpty {
+                throw Problem(.routingKey, "enter the queue's name as the key")
+            }
+            if fields[.contentType].text.utf8.count > 255 {
+                throw Problem(.contentType, "a content type has at most 255 bytes")
+            }
+            var properties: [String: JSONValue] = ["delivery_mode": .integer(fields[.persistent].isOn ? 2 : 1)]
+            if !fields[.contentType].text.isEmpty { properties["content_type"] = .string(fields[.contentType].text) }
+            let headers = try arguments(fields[.headers].text, field: .headers)
+            if !headers.isEmpty { properties["headers"] = .object(headers) }
+            return .publish(
+                exchange,
+                OutgoingMessage(
+                    routingKey: fields[.routingKey].text, payload: Array(fields[.body].text.utf8),
+                    properties: properties))
+        }
+    }
+}

@@ -1,0 +1,67 @@
+/// Every exchange, and the tree of their bindings.
+package struct ExchangesPanel: ListPanel {
+    package static let title = PanelTitle(tab: "Exchanges", key: "3", summary: "every exchange")
+    package static let polls: Set<Resource> = [.list(.exchanges)]
+    package static let actions = PanelActions(
+        both: [.tree, .tail, .deleteExchange, .bind, .publish], list: [.declareExchange], detail: [.unbind])
+
+    package static let listing = Listing(
+        ExchangeRows.columns, items: { $0.monitor.exchanges }, ref: { .exchange($0.id) },
+        unlisted: { .exchange($0) },
+        rows: { exchanges, state in exchanges.map { ExchangeRows.row($0, showsVhost: state.monitor.showsVhost) } })
+
+    /// The bodies that were published last, the newest first.
+    private(set) var publishedBodies: [String] = []
+
+    package init() {}
+
+    mutating func remember(_ body: String) {
+        publishedBodies = ([body] + publishedBodies.filter { $0 != body }).prefix(10).filter { !$0.isEmpty }
+    }
+
+    package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
+        let detail = state.monitor.detail.value
+        let exchanges = state.monitor.exchanges.value?.items
+        if ref.isTree {
+            guard let exchanges, let detail, case .topology = detail.target else {
+                return ObjectDetail(lines: [
+                    .row(state.monitor.detail.error?.message ?? "Loading the bindings …", .dim, nil)
+                ])
+            }
+            return ObjectDetail(
+                treeFrom: ref.root, exchanges, detail.outgoing, queues: state.monitor.queues.value?.items ?? [])
+        }
+        return exchanges?.first { $0.id == ref.id }.map { ObjectDetail($0, detail) }
+    }
+
+    package static func request(_ ref: ObjectRef, _ state: any PanelContext) -> DetailTarget? {
+        ref.isTree ? .topology(vhost: ref.root?.vhost ?? state.pageRequest.vhost) : .exchange(ref.id)
+    }
+
+    package static func charts(_ ref: ObjectRef, _ monitor: MonitorState) -> [TimeChart] {
+        if ref.isTree { return [] }
+        let points = monitor.history.object(.exchange(ref.id))
+        return [
+            TimeChart(
+                subject: .exchange(ref.id),
+                [
+                    TimeChart.Series("In", .publish, points, at: \.time, \.incoming),
+                    TimeChart.Series("To queues", .deliver, points, at: \.time, \.outgoing),
+                ])
+        ]
+    }
+}
+
+extension ObjectRef {
+
+    /// The tree of bindings, from one exchange or from all.
+    static func tree(from root: ObjectID?) -> ObjectRef {
+        ObjectRef(.exchanges, root ?? ObjectID(vhost: "", name: ""), noun: "tree")
+    }
+
+    /// Whether it is a tree of bindings.
+    fileprivate var isTree: Bool { noun == "tree" }
+
+    /// The exchange from which the tree begins; nil if it has all.
+    fileprivate var root: ObjectID? { id.vhost.isEmpty ? nil : id }
+}

@@ -1,0 +1,98 @@
+import WarrenMessagesModel
+
+/// A body as it is shown: unpacked, and no longer than ``ReadMessage/keptBytes``.
+struct ShownBody: Sendable {
+    let bytes: [UInt8]
+    /// Whether more follows.
+    let isCut: Bool
+    /// "gzip" or "deflate" if it was unpacked.
+    let encoding: String?
+
+    init(_ message: ReadMessage, unpacks: Bool = true) {
+        let unpacked = unpacks ? UnpackedBody(message) : nil
+        bytes = unpacked?.bytes ?? Array(message.body.prefix(ReadMessage.keptBytes))
+        (isCut, encoding) = (unpacked?.isCut ?? (bytes.count < message.size), unpacked?.encoding)
+    }
+
+    /// Nil if it is binary.
+    var text: String? { Self.text(bytes[...], isCut: isCut) }
+
+    /// Its beginning, in one line.
+    func preview(width: Int) -> String {
+        let start = bytes.prefix(max(0, width) * 4)
+        guard let text = Self.text(start, isCut: isCut || start.count < bytes.count) else {
+            return BodyFormat.hex(start.prefix(max(0, width) / 3 + 1), " ")
+        }
+        return text.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+    }
+
+    static func text(_ bytes: ArraySlice<UInt8>, isCut: Bool) -> String? {
+        // Protocol Buffers and MessagePack are often valid UTF-8, but have control characters below the tab.
+        guard !bytes.contains(where: { $0 < 9 }) else { return nil }
+        // A cut may have left up to three bytes of a character.
+        return (0...(isCut ? 3 : 0)).lazy.compactMap { String(validating: bytes.dropLast($0), as: UTF8.self) }.first
+    }
+}
+
+/// A way to show the body of a message.
+enum BodyFormat: String, CaseIterable, Sendable {
+    case json = "JSON"
+    case text
+    case hex
+
+    /// The formats that fit a body, the best first. The body decides: content types are often missing or wrong.
+    static func fitting(_ body: ShownBody) -> [BodyFormat] {
+        guard let text = body.text else { return [.hex, .text] }
+        return JSONLayout.lines(text, isCut: body.isCut) == nil ? [.text, .hex] : allCases
+    }
+
+    /// The body in lines. Only those of hex depend on the width.
+    func lines(_ body: ShownBody, width: Int) -> [[Phrase]] {
+        let text = body.text ?? String(decoding: body.bytes, as: UTF8.self)
+        switch self {
+        case .hex: return Self.hexLines(body.bytes, width: width)
+        case .json:
+            guard let lines = JSONLayout.lines(text, isCut: body.isCut) else { fallthrough }
+            return lines.map(Self.colored)
+        case .text:
+            return text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
+                .map { [(String($0).replacing("\t", with: "    "), .text)] }
+        }
+    }
+
+    /// A line of ``JSONLayout``: perhaps a key, then a value or a bracket, then perhaps a comma.
+    private static func colored(_ line: String) -> [Phrase] {
+        let bytes = Array(line.utf8)
+        let start = bytes.prefix { $0 == 32 }.count
+        var end = start
+        if bytes.dropFirst(start).first == 34 {
+            end += 1
+            while end < bytes.count, bytes[end] != 34 { end += bytes[end] == 92 ? 2 : 1 }
+        }
+        let hasKey = end > start && bytes.dropFirst(end + 1).first == 58
+        let value = bytes.dropFirst(hasKey ? end + 3 : start)
+        let comma = value.last == 44 ? 1 : 0
+        let role: ThemeRole =
+            value.first == 34 ? .text : value.first.map("{}[]".utf8.contains) == true ? .dim : .confirm
+        return [
+            (bytes[..<value.startIndex], ThemeRole.publish), (value.dropLast(comma), role), (value.suffix(comma), .dim),
+        ]
+        .map { (String(decoding: $0, as: UTF8.self), $1) }
+    }
+
+    /// Each line has the offset, the octets, and those that are printable as ASCII.
+    private static func hexLines(_ body: [UInt8], width: Int) -> [[Phrase]] {
+        let count = [32, 16, 8].first { 7 + 4 * $0 <= width } ?? 4
+        return stride(from: 0, to: body.count, by: count).map { start in
+            let bytes = body[start..<min(start + count, body.count)]
+            let gap = String(repeating: "   ", count: count - bytes.count)
+            let letters = String(decoding: bytes.map { (32..<127).contains($0) ? $0 : 46 }, as: UTF8.self)
+            let offset = hex([UInt8(start >> 8 & 255), UInt8(start & 255)], "")
+            return [(offset + "  ", .dim), (hex(bytes, " ") + gap, .text), ("  " + letters, .dim)]
+        }
+    }
+
+    static func hex(_ bytes: some Sequence<UInt8>, _ separator: String) -> String {
+        bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined(separator: separator)
+    }
+}

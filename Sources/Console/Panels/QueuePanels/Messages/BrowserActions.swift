@@ -1,0 +1,262 @@
+import Foundation
+import WarrenChanges
+package import WarrenMessagesModel
+
+/// Reading a queue, and what can be done with the chosen messages.
+extension Action {
+    /// The Queues panel offers it.
+    package static let browse = Action(
+        name: "browse", defaultKeys: ["m"], label: "messages",
+        description: "look at the messages; move, save or drop some of them",
+        group: .change, isDangerous: true, needsSelection: true,
+        needs: [QueueCheck.notExclusive, .reachable].map(\.need), footerRank: 7, naming: .target,
+        standIn: { $0.knownQueue?.isStream == true ? .readStream : nil },
+        run: { state in state.act(on: state.targetQueue) { state.askToBrowse($0) } })
+
+    static let markMessage = Action(
+        name: "mark-message", defaultKeys: [" "], label: "mark", description: "mark the message, or its group",
+        group: .list, needsSelection: true, footerRank: 2,
+        run: MessageFeed.changing { feed in
+            feed.log.toggleMarks(feed.aimed)
+            if !feed.isInGroups { feed.log.move(by: 1) }
+        })
+
+    static let markMessages = Action(
+        name: "mark-messages", defaultKeys: ["*"], label: "mark all", description: "mark every message that is listed",
+        group: .list, needsSelection: true,
+        run: MessageFeed.changing { $0.log.toggleMarks($0.log.rows) })
+
+    static let switchToGroups = Action(
+        name: "groups", defaultKeys: [.tab], label: "groups",
+        description: "go to the largest group, to act on a whole one, and back",
+        group: .move, needsSelection: true, needs: [.shownGroups], footerRank: 1,
+        run: MessageFeed.changing { feed in
+            feed.isInGroups.toggle()
+            if feed.isInGroups { feed.log.selectLargestGroup() }
+        })
+
+    static let groupBy = Action(
+        name: "group-by", defaultKeys: ["b"], label: "group by",
+        description: "group by cause, reason, origin, key or a header",
+        group: .list, needsSelection: true,
+        run: { state in
+            guard let log = state.feed?.log else { return [] }
+            let all = Grouping.all(for: log.rows.lazy.map(\.message))
+            let menu = ChoiceMenu(
+                title: "Group by", verb: "group", key: "b", choices: all.map { (" ", $0.title) },
+                cursor: all.firstIndex(of: log.grouping) ?? 0
+            ) { place, _ in [MessagesPanel.change { $0.feed?.log.setGrouping(all[place]) }] }
+            return [.dialog(menu)]
+        })
+
+    package static let moveMessages = Action(
+        name: "move-messages", defaultKeys: ["M"], label: "send back/move",
+        description: "send the chosen messages back, or move or copy them",
+        group: .change, isDangerous: true, needsSelection: true, needs: [.wholeMessages, .noRunningMove], footerRank: 1,
+        run: { state in
+            state.feed.map { [.form(.move($0.choice, copies: state.copiesDirectory, at: state.now))] } ?? []
+        })
+
+    package static let dropMessages = Action(
+        name: "drop-messages", defaultKeys: [.control("d")], label: "drop", description: "delete the chosen messages",
+        group: .change, isDangerous: true, needsSelection: true,
+        needs: [.heldMessages, .wholeMessages, .noRunningMove],
+        footerRank: 2,
+        run: { state in state.feed.map { [.confirm(.drop($0.choice))] } ?? [] })
+
+    static let saveMessages = Action(
+        name: "save-messages", defaultKeys: ["E"], label: "save", description: "write the chosen messages to a file",
+        group: .change, needsSelection: true, needs: [.wholeMessages, .noRunningMove], footerRank: 2,
+        run: { state in
+            guard let choice = state.feed?.choice else { return [] }
+            return [.form(.save(choice, as: state.fileName(for: choice.from), at: state.now))]
+        })
+
+    package static let editMessage = Action(
+        name: "edit-message", defaultKeys: ["e"], label: "edit",
+        description: "edit the body in $EDITOR, then publish the message",
+        group: .change, isDangerous: true, needsSelection: true, needs: [.oneMessage, .wholeMessages, .noRunningMove],
+        footerRank: 3,
+        run: { state in
+            guard let feed = state.feed, let entry = feed.chosen.first else { return [] }
+            guard let text = ShownBody.text(entry.message.body[...], isCut: false) else {
+                return [.refuse("edit: the body is no text; save the message, and restore a changed file")]
+            }
+            let draft =
+                feed.draft.flatMap { $0.number == entry.number ? $0 : nil } ?? (
+                    number: entry.number, body: entry.message.body
+                )
+            return [
+                MessagesPanel.change { $0.feed?.draft = draft },
+                .edit(draft.body, isJSON: JSONLayout.lines(text, isCut: false) != nil),
+            ]
+        })
+
+    static let copyBody = Action(
+        name: "copy-body", defaultKeys: ["y"], label: "copy", description: "copy the body to the terminal's clipboard",
+        group: .console, needsSelection: true,
+        run: { state in
+            guard let body = state.feed?.log.selected.map({ ShownBody($0.message) }) else { return [] }
+            guard !body.isCut, let text = body.text else {
+                return [.refuse("copy: the body is \(body.isCut ? "too long" : "no text"); save the message")]
+            }
+            return [.copy(text)]
+        })
+}
+
+/// The messages of the browser that an action is about.
+package struct MessageChoice: Sendable {
+    package let messages: [ReadMessage]
+    /// The queue, the stream or the exchange.
+    package let from: ObjectID
+    /// The reading that holds them; nil if they can only be copied.
+    let holder: Ticket?
+    /// "41 messages: rejected from orders.eu".
+    package let words: String
+
+    package func order(to target: MoveOrder.Target, keeps: Bool, body: [UInt8]? = nil) -> MoveOrder {
+        MoveOrder(from: from, source: .listed(messages), to: target, count: messages.count, keeps: keeps, body: body)
+    }
+}
+
+extension MessageFeed {
+    /// The selected message, or in the groups all of its group.
+    fileprivate var aimed: [MessageLog.Entry] {
+        guard let selected = log.selected else { return [] }
+        return isInGroups && openAt == nil ? log.rows.filter { $0.group == selected.group } : [selected]
+    }
+
+    /// An open message is meant by itself; otherwise the marks count first.
+    package var chosen: [MessageLog.Entry] {
+        log.marks.isEmpty || openAt != nil ? aimed : log.rows.filter { log.marks.contains($0.number) }
+    }
+
+    package var choice: MessageChoice {
+        let chosen = chosen
+        let groups = Set(chosen.map(\.group))
+        let kind = groups.count == 1 ? TextWidth.cutEnd(chosen[0].group.prefix(500), 120) : "\(groups.count) groups"
+        let count =
+            chosen.count == 1 ? "Message \((chosen[0].number + 1).grouped)" : Figures.messages(chosen.count)
+        return MessageChoice(
+            messages: chosen.map(\.message), from: order.target, holder: isHolding ? ticket : nil,
+            words: "\(count): \(kind).")
+    }
+}
+
+extension PanelContext {
+    func askToBrowse(_ id: QueueID) -> [PanelEffect] {
+        let queue = knownQueue.flatMap { $0.id == id ? $0 : nil } ?? monitor.queues.value?.items.first { $0.id == id }
+        return [.form(.browse(id, hasConsumers: queue?.consumers != 0, copies: copiesDirectory, newTicket, at: now))]
+    }
+
+    /// A new name for a file with messages of a queue: "orders.dlq-20261228T091500Z.jsonl".
+    func fileName(for queue: QueueID) -> String { queue.fileName(at: Date(timeIntervalSince1970: wallTime)) + ".jsonl" }
+}
+
+extension Precondition {
+    fileprivate static let shownGroups = Precondition {
+        $0.isMessageOpen
+            ? "a message is open" : $0.messagesLayout.groups == nil ? "the screen is too low for groups" : nil
+    }
+
+    fileprivate static let wholeMessages = Precondition { state in
+        guard let feed = state.feed else { return nil }
+        if feed.withoutAMQP != nil { return "without AMQP the messages can only be viewed" }
+        if feed.isHolding, feed.hold?.isReading != false { return "wait, the queue is still being read" }
+        return !feed.isQueue && feed.chosen.contains(where: \.message.isCut) ? "only a part of a body was kept" : nil
+    }
+
+    fileprivate static let heldMessages = Precondition { state in
+        guard let feed = state.feed, !feed.isHolding, feed.withoutAMQP == nil else { return nil }
+        return feed.isQueue
+            ? "the messages are back in their queue; \(state.keyName(of: .readAgain)) reads them again"
+            : "these are copies; only the messages of a queue can be dropped"
+    }
+
+    fileprivate static let oneMessage = Precondition { state in
+        guard let feed = state.feed, feed.openAt == nil, feed.isInGroups || feed.log.marks.count > 1 else { return nil }
+        return "one message is edited at a time"
+    }
+}
+
+extension Form {
+    /// Asks how many messages to hold. From a queue with consumers it suggests few, because these do not get them meanwhile.
+    package static func browse(
+        _ queue: QueueID, hasConsumers: Bool, copies: String?, _ ticket: Ticket, at now: Duration
+    )
+        -> Form
+    {
+        let most = HoldStatus.maxMessages
+        let limit = Field.suggestion(.maxCount, "\(hasConsumers ? 100 : most)")
+            .hint("Up to \(most.grouped) messages, and \(HoldStatus.maxBytes >> 20) MiB.")
+        return Form(
+            "Look at the messages of \(queue.name)", verb: "Read", fields: [limit] + safetyField(copies), at: now
+        ) {
+            fields throws(Problem) in
+            guard let count = Int(fields[.maxCount].text), (1...most).contains(count) else {
+                throw Problem(.maxCount, "enter a count from 1 to \(most.grouped)")
+            }
+            return .browse(.look(at: queue, count: count, safetyCopies: safetyCopies(copies, fields)), ticket)
+                .withPreview
+        }.overAMQP.about(Mutation.holdingSummary)
+    }
+}
+
+extension Mutation {
+    fileprivate static let holdingSummary =
+        "No consumer gets these messages until you close the browser or are idle for two minutes."
+
+    /// Holds the first messages of a queue for the browser, or for the order `sendBack`. The change lasts until they are
+    /// back in their queue.
+    package static func browse(_ look: MoveOrder, _ ticket: Ticket, for sendBack: MoveOrder? = nil) -> Mutation {
+        let reading = ReadOrder.queue(look.from, count: look.count, safetyCopies: look.safetyCopies)
+        return Mutation(
+            words: Words(verb: "read", inProgress: "Reading", noun: "queue", title: look.from.name),
+            target: look.from, logged: ["count": .integer(look.count)],
+            request: Reading(ticket: ticket, order: sendBack ?? look),
+            readBlastRadius: { endpoint throws(EndpointError) in
+                let next = ["The messages are read first. You then see where they will go, and confirm."]
+                return try await .moving(
+                    look, summary: sendBack.map { [$0.summary] + next } ?? [holdingSummary], at: endpoint)
+            },
+            willStart: { state in
+                guard let sendBack else { return [.status(nil)] + state.showReading(reading, ticket) }
+                var feed = MessageFeed(reading, ticket, filter: MessageSelection(), at: state.now)
+                feed.sendBack = SendBack(order: sendBack)
+                return [.status(nil), MessagesPanel.change { [feed] in $0.feed = feed }]
+            },
+            perform: { context throws(EndpointError) in
+                try await context.worker(MessageFeedWorker.self)
+                    .browse(look, ticket, mayUseManagement: sendBack == nil, at: context.endpoint)
+            },
+            usesAMQP: true,
+            didEnd: { state, result in
+                guard state.feed?.ticket == ticket else { return [] }
+                let (effects, moved) = (MessagesPanel.fail(after: result), state.feed?.sendBack?.result)
+                if let risk = try? result.get().atRisk.first {
+                    return effects
+                        + (moved.map { [.status(StatusMessage(outcome: .warning, text: "\($0.text); \(risk.clause)"))] }
+                            ?? [])
+                }
+                // Without a move, the panel says how the reading has ended.
+                return effects + (moved != nil || state.panel == .messages ? [.status(moved)] : [])
+            })
+    }
+
+    /// What makes two readings the same change.
+    package struct Reading: Hashable, Sendable {
+        package let ticket: Ticket
+        package let order: MoveOrder
+    }
+
+    /// Deletes messages that the browser holds.
+    package static func drop(_ choice: MessageChoice) -> Mutation {
+        var drop = move(choice.order(to: .nowhere, keeps: false), heldBy: choice.holder)
+        drop.readBlastRadius = { _ in
+            BlastRadius(lostMessages: choice.messages.count) { _ in
+                [choice.words, "Deleted for good, and not dead-lettered. The other messages stay."]
+            }
+        }
+        return drop
+    }
+}

@@ -1,0 +1,184 @@
+package import WarrenMessagesModel
+
+/// The reading of a queue, a tail or a stream, as the Messages panel shows it.
+package struct MessageFeed: Sendable {
+    /// Held messages go back to their queue after this time without a key.
+    static let idleTime: Duration = .seconds(120)
+
+    package enum Phase: Hashable, Sendable {
+        case beginning, running
+        /// The user has stopped it.
+        case stopped
+        /// It has ended by itself, or did not begin.
+        case failed(String)
+    }
+
+    package let ticket: Ticket
+    /// What the user has ordered.
+    package let order: ReadOrder
+    package var phase = Phase.beginning
+    package var log: MessageLog
+    var tail: TailStatus?
+    package var hold: HoldStatus?
+    /// Set if the queue is read only to send its messages back.
+    package var sendBack: SendBack?
+    /// Why a queue was read through the management API; nil if it was read over AMQP.
+    var withoutAMQP: String?
+    /// When the user last did something with the messages.
+    var touchedAt: Duration
+    /// Whether the keys go to the groups, and actions to a whole one.
+    var isInGroups = false
+    /// The body that was edited last, with the number of its message. The next edit goes on with it.
+    var draft: (number: Int, body: [UInt8])?
+    /// The offsets of the first and the latest message of a stream that arrived.
+    var offsets: (first: Int, latest: Int)?
+    /// Whether the runner was asked for messages and has not sent any yet.
+    var isAsking = false
+    /// The first line on the screen of the open message; nil while the list is shown.
+    var openAt: Int?
+    /// The format that the user chose; it holds for each message that it fits.
+    var format: BodyFormat?
+    /// The selected message, while it is open or shown under the list.
+    package var page: MessagePage?
+
+    init(_ order: ReadOrder, _ ticket: Ticket, filter: MessageSelection, at now: Duration) {
+        (self.order, self.ticket, touchedAt) = (order, ticket, now)
+        // A reading that begins in the past waits for the user at its first message.
+        let follows =
+            switch order {
+            case .tail, .stream(_, .last), .stream(_, .next): true
+            case .stream, .queue: false
+            }
+        let forgets = if case .queue = order { false } else { true }
+        log = MessageLog(follows: follows, forgets: forgets, filter: filter)
+    }
+
+    package var isActive: Bool { phase == .beginning || phase == .running }
+
+    var isTail: Bool { if case .tail = order { true } else { false } }
+
+    package var isQueue: Bool { if case .queue = order { true } else { false } }
+
+    /// Whether messages of a queue are held, or are about to be.
+    package var isHolding: Bool { isQueue && isActive }
+
+    package mutating func receive(_ messages: [ReadMessage], _ status: TailStatus?) {
+        (phase, tail) = (.running, status)
+        guard let last = messages.last else { return }
+        if let first = offsets?.first ?? messages[0].offset, let latest = last.offset { offsets = (first, latest) }
+        isAsking = false
+        log.append(messages)
+    }
+
+    /// Makes the lines of the selected message unless they are there.
+    mutating func settlePage(width: Int, clock: LocalClock) {
+        guard let entry = log.selected else { return (page, openAt) = (nil, nil) }
+        let source = MessagePage.Source(number: entry.number, width: width, format: format)
+        if page?.source != source { page = MessagePage(entry.message, source, clock: clock) }
+    }
+}
+
+// MARK: Words
+
+extension MessageFeed {
+    /// What is read: "tail of orders, key order.*".
+    package var title: String {
+        switch order {
+        case .tail(let order): "tail of \(order.exchange.name)" + (order.key.isEmpty ? "" : ", key \(order.key)")
+        case .stream(let id, _): "stream \(id.name)" + (offsets.map { ", offsets \($0.first) to \($0.latest)" } ?? "")
+        case .queue(let id, _, _): "queue \(id.name)"
+        }
+    }
+
+    /// What has arrived and what has not.
+    package var figures: [(text: String, role: ThemeRole)] {
+        var parts: [(String, ThemeRole)] = [("\(log.received.grouped) \(isQueue ? "read" : "received")", .text)]
+        if isQueue, log.kept < log.received {
+            parts.append(("\((log.received - log.kept).grouped) removed", .text))
+        }
+        if let hold, hold.waiting > 0, !hold.isReading {
+            parts.append(("\(hold.waiting.grouped) more in the queue", .warning))
+        }
+        if let tail, tail.skipped > 0 {
+            parts.append(("at least \(tail.skipped.grouped) skipped", .warning))
+        } else if tail?.wasFull == true {
+            parts.append(("queue was full: messages may be skipped", .warning))
+        }
+        if !log.filter.text.isEmpty {
+            parts.append(("\(log.rows.count.grouped) match /\(log.filter.text)", .key))
+        }
+        if isActive, let tail, tail.waiting > 0 { parts.append(("\(tail.waiting.grouped) wait", .warning)) }
+        if case .tail(let order) = order { parts.append(("limit \(order.rate)/s", .dim)) }
+        if !isQueue, log.kept < log.received { parts.append(("\(log.kept.grouped) kept", .dim)) }
+        return parts
+    }
+
+    /// The state in one word.
+    package var state: (text: String, role: ThemeRole) {
+        switch phase {
+        case .beginning: ("connecting", .dim)
+        case .running where isQueue:
+            ("holds \((hold?.held ?? 0).grouped)\(hold?.isReading == false ? "" : " …")", .warning)
+        case .stopped where isQueue: (withoutAMQP == nil ? "put back" : "view only", .badge)
+        case .running: log.follows ? ("following", .good) : ("not following", .badge)
+        case .stopped: ("stopped", .badge)
+        case .failed: ("ENDED", .critical)
+        }
+    }
+
+    /// What the state means, and which key goes on.
+    package func words(key: (Action) -> String) -> RowDescription {
+        let again =
+            isQueue
+            ? "\(key(.readAgain)) reads them again."
+            : "\(key(.readAgain)) \(isTail ? "starts a new tail" : "reads on"), \(key(.changeReading)) changes it."
+        switch (phase, order) {
+        case (.beginning, _): return RowDescription(text: "Connecting over AMQP …", role: .dim)
+        case (.failed(let reason), _):
+            return RowDescription(text: "\(reason.capitalizedFirst).", more: again, role: .critical)
+        case (.stopped, .queue):
+            guard let withoutAMQP else {
+                return RowDescription(text: "The messages are back in their queue. \(again)", role: .dim)
+            }
+            return RowDescription(
+                text: "Read through management, and put back: headers may differ.", more: "Over AMQP: \(withoutAMQP).",
+                role: .warning)
+        case (.running, .queue) where log.received == 0 && hold?.isReading == false:
+            let text =
+                hold?.waiting == 0
+                ? "The queue has no ready message."
+                : "The queue gives no message: another consumer may have it to itself."
+            return RowDescription(text: text, role: .warning)
+        case (.running, .queue):
+            return RowDescription(text: "No consumer gets them until \(key(.back)), or two idle minutes.", role: .dim)
+        case (.stopped, _):
+            return RowDescription(
+                text: "Stopped\(isTail ? "; the temporary queue is deleted" : ""). \(again)", role: .dim)
+        case (.running, _) where !log.hasRoom:
+            let text = isTail ? "Paused: the broker drops new copies meanwhile." : "More is read as you move down."
+            return RowDescription(text: "\(text) \(key(.last)) follows the newest.", role: isTail ? .warning : .dim)
+        case (.running, .stream):
+            let text = log.received == 0 ? "No message at or after this start yet." : "New messages appear at the end."
+            return RowDescription(text: "\(text) Reading takes nothing out of a stream.", role: .dim)
+        case (.running, .tail(let order)): return words(order, changeKey: key(.changeReading))
+        }
+    }
+
+    private func words(_ order: TailOrder, changeKey: String) -> RowDescription {
+        if order.takesUnroutable {
+            let text = "Unroutable messages count as routed while this tail runs: publishers do not get them back."
+            return RowDescription(text: text, role: .warning)
+        }
+        let (count, leftOut) = (tail?.plan.bindings.count ?? 0, tail?.plan.leftOut ?? 0)
+        let onward = leftOut == 0 ? nil : "Messages that go only to other exchanges are not shown."
+        guard count > 0 else {
+            let cause = "No queue is bound\(order.key.isEmpty ? "" : " with this key"), so nothing is copied."
+            return RowDescription(
+                text: "\(cause) \(changeKey) can add unroutable messages.", more: onward, role: .warning)
+        }
+        let bindings = count.counting("binding")
+        return RowDescription(
+            text: "Copies of the messages that reach a queue (\(bindings)). \(onward ?? "Routing is unchanged.")",
+            role: leftOut == 0 ? .dim : .warning)
+    }
+}

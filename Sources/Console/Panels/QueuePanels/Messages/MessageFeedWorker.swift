@@ -1,0 +1,218 @@
+import Foundation
+import Synchronization
+import WarrenChanges
+package import WarrenMessagesModel
+import WarrenTopology
+
+/// What the console asks of the reading of messages. The ticket names the reading.
+package enum ReadCommand: Request {
+    /// Begin to read a stream, and end the reading before it. A tail is a change, so it begins as a ``Mutation``.
+    case begin(Ticket, QueueID, StreamStart)
+    /// Send the next messages when there are some, once.
+    case more(Ticket)
+    /// End this reading and all before it.
+    case stop(Ticket)
+    /// Find the first offset of a stream.
+    case findFirstOffset(QueueID)
+
+    package func send(_ context: BrokerServices) {
+        context.worker(MessageFeedWorker.self).follow(self, at: context.endpoint)
+    }
+}
+
+extension PanelEffect {
+    package static func read(_ command: ReadCommand) -> PanelEffect { .request(command) }
+
+    package static func news(_ news: ReadNews) -> PanelEffect { MessagesPanel.update { $0.receive(news, $1) } }
+}
+
+/// What the reading of messages tells the console.
+package enum ReadNews: Sendable {
+    /// Messages have arrived, or the state of the tail has changed. The first one says that the reading has begun.
+    case arrived(Ticket, [ReadMessage], TailStatus?)
+    /// What is held of a queue has changed.
+    case holds(Ticket, HoldStatus)
+    /// A queue was read through the management API, because AMQP has failed for this reason.
+    case fetched(Ticket, [ReadMessage], reason: String)
+    /// The reading has ended without the user's order, or did not begin.
+    case ended(Ticket, reason: String)
+    /// The first offset of a stream; nil if the stream sent no message.
+    case firstOffset(QueueID, Result<Int?, EndpointError>)
+}
+
+/// Runs the reading of a queue, a tail or a stream, one at a time. ``close()`` ends it.
+///
+/// Messages are posted only after ``ReadCommand/more(_:)``. So they cannot pile up behind a blocked terminal.
+final class MessageFeedWorker: Worker {
+    private struct Running {
+        var ticket: Ticket
+        var source: any MessageSource
+        /// Ends when the source is closed.
+        var task: Task<Void, Never>
+    }
+
+    private struct Contents {
+        var opening: (ticket: Ticket, task: Task<Result<any MessageSource, EndpointError>, Never>)?
+        var running: Running?
+        var openTails = 0
+        /// Readings with tickets up to this number must not begin any more.
+        var stopped = 0
+        /// The reading whose next messages the console waits for.
+        var asked: Ticket?
+    }
+
+    /// How often messages are passed on, and how many at once.
+    private static let pace: Duration = .milliseconds(100)
+    private static let batch = 200
+    private static let queueBatch = 2_000
+    /// Most messages that are read through the management API, in one answer.
+    private static let maxFetched = 100
+    /// How many paces a stream has to send its first message.
+    private static let patience = 50
+
+    private let reader: (any MessageReading)?
+    private let post: @Sendable ([PanelEffect]) -> Void
+    private let contents = Mutex(Contents())
+
+    /// The mover has the AMQP addresses; it reads messages too if it is a ``MessageReading``.
+    init(_ context: BrokerServices) { (reader, post) = (context.mover as? any MessageReading, context.post) }
+
+    /// Ends the running reading, and lets no other begin.
+    func close() { stop(upTo: .max) }
+
+    var isBusy: Bool { contents.withLock { $0.openTails > 0 } }
+
+    func follow(_ command: ReadCommand, at endpoint: any Inspecting) {
+        switch command {
+        case .begin(let ticket, let stream, let start):
+            Task {
+                do throws(EndpointError) { try await begin(.stream(stream, from: start), ticket, at: endpoint) } catch {
+                    post([.news(.ended(ticket, reason: error.message))])
+                }
+            }
+        case .more(let ticket): contents.withLock { $0.asked = ticket }
+        case .stop(let ticket): stop(upTo: ticket.number)
+        case .findFirstOffset(let stream):
+            Task { post([.news(.firstOffset(stream, await firstOffset(of: stream, at: endpoint)))]) }
+        }
+    }
+
+    /// Begins a reading, which goes on in the background. Returns false if a stop came first.
+    /// - Throws: If it did not begin for another reason.
+    @discardableResult
+    func begin(_ order: ReadOrder, _ ticket: Ticket, at endpoint: any Inspecting) async throws(EndpointError) -> Bool {
+        stop(upTo: ticket.number - 1)
+        // Messages that were held must be back before their queue is read again.
+        await contents.withLock { $0.running }.flatMap { $0.ticket.number < ticket.number ? $0 : nil }?.task.value
+        // A task, so that a stop interrupts it: a tail may need seconds for its bindings.
+        let opening = Task { () -> Result<any MessageSource, EndpointError> in
+            do throws(EndpointError) { return .success(try await open(order, at: endpoint)) } catch {
+                return .failure(error)
+            }
+        }
+        contents.withLock { if ticket.number > $0.stopped { $0.opening = (ticket, opening) } else { opening.cancel() } }
+        let opened = await opening.value
+        if case .failure = opened, opening.isCancelled { return false }
+        let source = try opened.get()
+        let isWanted = contents.withLock { contents in
+            guard ticket.number > contents.stopped else { return false }
+            if source.tail != nil { contents.openTails += 1 }
+            contents.running = Running(ticket: ticket, source: source, task: Task { await run(source, ticket) })
+            return true
+        }
+        if !isWanted { await source.close() }
+        return true
+    }
+
+    /// Reads a queue, and returns once its messages have gone back to it.
+    func browse(
+        _ look: MoveOrder, _ ticket: Ticket, mayUseManagement: Bool, at endpoint: PollingClient.Endpoint
+    ) async throws(EndpointError) -> MutationResult {
+        let id = look.from
+        do throws(EndpointError) {
+            try await begin(.queue(id, count: look.count, safetyCopies: look.safetyCopies), ticket, at: endpoint)
+        } catch .notBegun(let what, let reason) where mayUseManagement {
+            // Management puts the messages back at once, and its JSON cannot be restored exactly.
+            let losses = try await MovePlan.read(look, at: endpoint).source?.losses(returning: .init(), heldSince: nil)
+            guard look.safetyCopies == nil || losses == [] else {
+                throw .notBegun(
+                    what, reason: "\(reason); switch the safety copy off to look through the management API")
+            }
+            let fetched = try await endpoint.getMessages(
+                vhost: id.vhost, queue: id.name, count: min(look.count, Self.maxFetched), mode: .requeue,
+                truncate: ReadMessage.keptBytes)
+            let now = Int(Date().timeIntervalSince1970 * 1_000)
+            post([.news(.fetched(ticket, fetched.map { ReadMessage($0, receivedAt: now) }, reason: reason))])
+            return .returned(fetched.count)
+        }
+        let running = running(ticket)
+        await running?.task.value
+        return .returned(running?.source.hold?.held ?? 0, atRisk: running?.source.hold?.atRisk)
+    }
+
+    /// What moves the messages that a reading holds; nil if another reading has replaced it.
+    func mover(of ticket: Ticket) -> (any MessageMoving)? { running(ticket)?.source as? any MessageMoving }
+
+    private func running(_ ticket: Ticket) -> Running? {
+        contents.withLock { $0.running?.ticket == ticket ? $0.running : nil }
+    }
+
+    private func open(_ order: ReadOrder, at endpoint: any Inspecting) async throws(EndpointError) -> any MessageSource
+    {
+        guard let reader else { throw .notBegun("reading", reason: "no AMQP address is known") }
+        return try await reader.begin(order, at: endpoint)
+    }
+
+    private func stop(upTo number: Int) {
+        contents.withLock { contents in
+            contents.stopped = max(contents.stopped, number)
+            if let opening = contents.opening, opening.ticket.number <= number { opening.task.cancel() }
+            if let running = contents.running, running.ticket.number <= number { running.task.cancel() }
+        }
+    }
+
+    private func run(_ source: any MessageSource, _ ticket: Ticket) async {
+        var (status, hold): (TailStatus?, HoldStatus?) = (source.tail, nil)
+        let batch = source.hold == nil ? Self.batch : Self.queueBatch
+        post([.news(.arrived(ticket, [], status))])
+        do throws(EndpointError) {
+            while (try? await Task.sleep(for: Self.pace)) != nil {
+                let messages = try source.dequeue(atMost: contents.withLock { $0.asked == ticket } ? batch : 0)
+                defer {
+                    if let now = source.hold, now != hold {
+                        hold = now
+                        post([.news(.holds(ticket, now))])
+                    }
+                }
+                guard !messages.isEmpty || source.tail != status else { continue }
+                if !messages.isEmpty { contents.withLock { if $0.asked == ticket { $0.asked = nil } } }
+                status = source.tail
+                post([.news(.arrived(ticket, messages, status))])
+            }
+        } catch .unreachable(_, let reason, _) {
+            post([.news(.ended(ticket, reason: reason))])
+        } catch {
+            post([.news(.ended(ticket, reason: error.message))])
+        }
+        await source.close()
+        if source.tail != nil { contents.withLock { $0.openTails -= 1 } }
+        // The console waits for an event before it looks at `isBusy` again.
+        post([])
+    }
+
+    private func firstOffset(of stream: QueueID, at endpoint: any Inspecting) async -> Result<Int?, EndpointError> {
+        var source: (any MessageSource)?
+        var found: Result<Int?, EndpointError> = .success(nil)
+        do throws(EndpointError) {
+            source = try await open(.stream(stream, from: .first), at: endpoint)
+            for _ in 0..<Self.patience where found == .success(nil) {
+                guard (try? await Task.sleep(for: Self.pace)) != nil else { break }
+                found = .success(try source?.dequeue(atMost: 1).first?.offset)
+            }
+        } catch {
+            found = .failure(error)
+        }
+        await source?.close()
+        return found
+    }
+}

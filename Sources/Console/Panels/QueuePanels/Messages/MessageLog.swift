@@ -1,0 +1,148 @@
+package import WarrenMessagesModel
+
+/// The messages of one reading that the console keeps: those that pass the filter with their groups, the selection and
+/// the marks.
+package struct MessageLog: Sendable {
+    /// A message with its number in the reading, from 0.
+    package struct Entry: Sendable {
+        package let number: Int
+        package let message: ReadMessage
+        package fileprivate(set) var group: String
+    }
+
+    /// The listed messages that have one label.
+    package struct Group: Hashable, Sendable {
+        package let label: String
+        /// The row of the first.
+        package let first: Int
+        package var count = 0
+    }
+
+    /// Above these limits a tail and the reader of a stream forget the oldest messages, those that the filter hides first.
+    static let maxMessages = 2_000
+    package static let maxBytes = 16 << 20
+
+    /// The messages that pass the filter, and the others; both oldest first.
+    package private(set) var rows: [Entry] = []
+    private var hidden: [Entry] = []
+    /// The largest first.
+    private(set) var groups: [Group] = []
+    package private(set) var grouping = Grouping.cause
+    private var weight = 0
+    private let forgets: Bool
+    package private(set) var filter: MessageSelection
+    /// How many messages have arrived.
+    package private(set) var received = 0
+    /// The index of the selected row.
+    package private(set) var cursor = 0
+    /// The numbers of the marked messages. All of them are listed.
+    package private(set) var marks: Set<Int> = []
+    /// The first row on the screen, unless the selection has left the screen.
+    package var top = 0
+    /// Whether the selection moves to each new message.
+    var follows: Bool { didSet { if follows { cursor = max(0, rows.count - 1) } } }
+
+    init(follows: Bool, forgets: Bool, filter: MessageSelection) {
+        (self.follows, self.forgets, self.filter) = (follows, forgets, filter)
+    }
+
+    package var selected: Entry? { rows.indices.contains(cursor) ? rows[cursor] : nil }
+
+    /// The place in ``groups`` of the selected message's group.
+    var groupCursor: Int? { selected.flatMap { entry in groups.firstIndex { $0.label == entry.group } } }
+
+    /// How many messages are kept.
+    package var kept: Int { rows.count + hidden.count }
+
+    /// Whether more messages fit without pushing the selected one out.
+    package var hasRoom: Bool {
+        let ahead = rows.dropFirst(cursor)
+        return follows || !forgets
+            || ahead.count < Self.maxMessages / 4 && ahead.reduce(0) { $0 + $1.message.weight } < Self.maxBytes / 4
+    }
+
+    package mutating func append(_ messages: [ReadMessage]) {
+        for message in messages {
+            let entry = Entry(number: received, message: message, group: grouping.label(of: message))
+            (received, weight) = (received + 1, weight + message.weight)
+            if filter.matches(message) { rows.append(entry) } else { hidden.append(entry) }
+        }
+        if follows { cursor = max(0, rows.count - 1) }
+        hidden.removeFirst(forget(from: hidden[...]))
+        let forgotten = forget(from: rows.prefix(cursor))
+        rows.removeFirst(forgotten)
+        (cursor, top) = (cursor - forgotten, max(0, top - forgotten))
+        settle()
+    }
+
+    /// How many of the first entries must go. Their weight no longer counts.
+    private mutating func forget(from entries: ArraySlice<Entry>) -> Int {
+        var count = 0
+        for entry in entries where forgets {
+            guard kept - count > Self.maxMessages || weight > Self.maxBytes else { break }
+            weight -= entry.message.weight
+            count += 1
+        }
+        return count
+    }
+
+    /// Counts the groups, and drops the marks of messages that are not listed.
+    private mutating func settle() {
+        var found: [String: Group] = [:]
+        for (row, entry) in rows.enumerated() {
+            found[entry.group, default: Group(label: entry.group, first: row)].count += 1
+        }
+        groups = found.values.sorted { ($1.count, $0.first) < ($0.count, $1.first) }
+        if !marks.isEmpty { marks.formIntersection(rows.map(\.number)) }
+    }
+
+    /// Moves the selection, which then stays on its message.
+    package mutating func move(by step: Int) {
+        follows = false
+        cursor = max(0, min(cursor + step, rows.count - 1))
+    }
+
+    /// Selects the first message of another group.
+    mutating func moveGroup(by step: Int) {
+        guard let place = groupCursor else { return }
+        move(by: groups[max(0, min(place + step, groups.count - 1))].first - cursor)
+    }
+
+    /// Selects the first message of the largest group, unless the selected message is in that group.
+    mutating func selectLargestGroup() {
+        follows = false
+        if let place = groupCursor, place > 0 { moveGroup(by: -place) }
+    }
+
+    /// Marks some listed messages; if all of them are marked, removes their marks.
+    mutating func toggleMarks(_ entries: [Entry]) {
+        let numbers = Set(entries.map(\.number))
+        if numbers.isSubset(of: marks) { marks.subtract(numbers) } else { marks.formUnion(numbers) }
+    }
+
+    package mutating func clearMarks() { marks = [] }
+
+    package mutating func setFilter(_ filter: MessageSelection) {
+        self.filter = filter
+        rearrange { $0 }
+    }
+
+    mutating func setGrouping(_ grouping: Grouping) {
+        self.grouping = grouping
+        rearrange { Entry(number: $0.number, message: $0.message, group: grouping.label(of: $0.message)) }
+    }
+
+    /// Drops the messages that have left their queue.
+    package mutating func remove(tags: Set<UInt64>) {
+        rearrange { $0.message.tag.map(tags.contains) == true ? nil : $0 }
+    }
+
+    /// Lists the kept messages anew. The selection goes to the nearest one that is listed.
+    private mutating func rearrange(_ change: (Entry) -> Entry?) {
+        let (all, number) = ((rows + hidden).compactMap(change).sorted { $0.number < $1.number }, selected?.number ?? 0)
+        (rows, hidden) = ([], [])
+        for entry in all { if filter.matches(entry.message) { rows.append(entry) } else { hidden.append(entry) } }
+        cursor = (follows ? nil : rows.firstIndex { $0.number >= number }) ?? max(0, rows.count - 1)
+        settle()
+    }
+}

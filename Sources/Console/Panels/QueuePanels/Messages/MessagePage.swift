@@ -1,0 +1,134 @@
+import WarrenAMQP
+import WarrenMessagesModel
+
+/// One message with its path, properties, headers and body, as lines of one width. They are made once, not for each frame.
+package struct MessagePage: Sendable {
+    /// What the lines were made of.
+    package struct Source: Hashable, Sendable {
+        package var number: Int
+        package var width: Int
+        /// The format that the user chose; nil for the best one.
+        var format: BodyFormat?
+    }
+
+    /// Most headers that are shown, and most characters of each.
+    private static let maxHeaders = 200
+    private static let maxValueLength = 1_024
+    /// Most lines that are shown of a header such as a stack trace.
+    private static let maxValueLines = 200
+
+    package let source: Source
+    /// The formats that fit the body, and the one shown.
+    let formats: [BodyFormat]
+    let format: BodyFormat
+    package private(set) var lines: [[Phrase]] = []
+
+    init(_ message: ReadMessage, _ source: Source, clock local: LocalClock) {
+        let body = ShownBody(message)
+        let formats = BodyFormat.fitting(body)
+        (self.source, self.formats, format) = (source, formats, formats.first { $0 == source.format } ?? formats[0])
+        func clock(_ seconds: Int) -> String { local.dayAndTime(Double(seconds)) }
+        addPath(of: message, clock: clock)
+        // The path has said what these headers mean. They come last, in case someone looks for them.
+        let all = message.headerFields.prefix(Self.maxHeaders + 1)
+        let isOfDeath = { (field: ReadMessage.Field) in
+            ReadMessage.isDeathHeader(String(field.name.prefix { $0 != "[" }))
+        }
+        add("HEADERS", all.prefix(Self.maxHeaders).filter { !isOfDeath($0) }, hasTypes: true, clock: clock)
+        if all.count > Self.maxHeaders { add([("… more headers are not shown", .warning)]) }
+        addBody(body, size: message.size)
+        add("PROPERTIES", message.propertyFields, hasTypes: false, clock: clock)
+        add("THE BROKER'S HEADERS", all.prefix(Self.maxHeaders).filter(isOfDeath), hasTypes: true, clock: clock)
+    }
+
+    /// Where it was published, and each place where it has died.
+    private mutating func addPath(of message: ReadMessage, clock: (Int) -> String) {
+        let deaths = message.deaths.prefix(Self.maxHeaders).reversed()
+        let exchange = deaths.first?.exchange ?? message.exchange
+        add([
+            ("published to ", .dim), (exchange.isEmpty ? "the default exchange" : exchange, .text),
+            (" with key ", .dim),
+            (String(decoding: deaths.first?.keys.first ?? message.key, as: UTF8.self), .text),
+        ])
+        for death in deaths {
+            let time = death.time.map { (death.count > 1 ? " first at " : " at ") + clock($0) } ?? ""
+            add([
+                ("─▶ ", .dim), (Self.words(reason: death.reason), .warning), (" in ", .dim),
+                (death.queue ?? "a queue", .text),
+                (death.count > 1 ? " \(death.count.grouped) times," : "", .dim), (time, .dim),
+            ])
+        }
+        guard !deaths.isEmpty else { return }
+        add([
+            ("─▶ here through ", .dim), (message.exchange.isEmpty ? "the default exchange" : message.exchange, .text),
+            (" with key ", .dim), (message.routingKey, .text),
+        ])
+    }
+
+    private static func words(reason: String?) -> String {
+        ["maxlen": "over the length limit", "delivery_limit": "over the delivery limit"][reason ?? ""] ?? reason
+            ?? "dead-lettered"
+    }
+
+    private mutating func add(_ title: String, _ fields: [ReadMessage.Field], hasTypes: Bool, clock: (Int) -> String) {
+        guard !fields.isEmpty else { return }
+        lines += [[], [(title, .header)]]
+        let labelWidth = min(fields.widest(\.name), source.width / 2)
+        for field in fields {
+            let all = field.value.words.split(whereSeparator: \.isNewline)
+            guard all.count < 2 else {
+                add([(field.name, .dim)])
+                for line in all.prefix(Self.maxValueLines) {
+                    add([("  " + Self.cut(line.replacing("\t", with: "    ")), .text)], indent: 6, isProse: false)
+                }
+                if all.count > Self.maxValueLines { add([("  … more lines are not shown", .warning)]) }
+                continue
+            }
+            let time = field.name.hasSuffix("time") || field.value.typeName == "timestamp" ? field.value.seconds : nil
+            let notes = [hasTypes ? field.value.typeName : nil, time.map(clock)].compactMap { $0 }
+            add(
+                [
+                    (TextWidth.padRight(field.name, labelWidth) + "  ", .dim),
+                    (Self.cut(field.value.words[...]), .text),
+                ] + notes.map { ("  " + $0, .dim) }, indent: labelWidth + 2)
+        }
+    }
+
+    private static func cut(_ text: Substring) -> String {
+        text.prefix(maxValueLength) + (text.count > maxValueLength ? "…" : "")
+    }
+
+    private mutating func addBody(_ body: ShownBody, size: Int) {
+        let names = formats.map { $0 == format ? "[\($0.rawValue)]" : $0.rawValue }.joined(separator: " ")
+        let packed = body.encoding.map { ", \($0), unpacked" } ?? ""
+        lines.append([])
+        add([("BODY  \(names)", .header), ("  \(size.counting("byte"))\(packed)", .dim)])
+        for line in format.lines(body, width: source.width) { add(line, isProse: false) }
+        if body.isCut { add([("… only the first \(body.bytes.count.grouped) bytes are shown", .warning)]) }
+    }
+
+    /// Wraps at any character and keeps all spaces, so that a text is shown as it was sent. Prose wraps between its phrases.
+    private mutating func add(_ phrases: [Phrase], indent: Int = 0, isProse: Bool = true) {
+        var (line, columns): ([Phrase], Int) = ([], 0)
+        for (text, role) in phrases {
+            var part = ""
+            if isProse, columns > indent, columns + TextWidth.of(text) > source.width,
+                indent + TextWidth.of(text) <= source.width
+            {
+                lines.append(line)
+                (line, part, columns) = ([], String(repeating: " ", count: indent), indent)
+            }
+            for character in text {
+                let width = TextWidth.of(String(character))
+                if columns + width > source.width, columns > indent {
+                    lines.append(line + [(part, role)])
+                    (line, part, columns) = ([], String(repeating: " ", count: indent), indent)
+                }
+                part.append(character)
+                columns += width
+            }
+            line.append((part, role))
+        }
+        lines.append(line)
+    }
+}

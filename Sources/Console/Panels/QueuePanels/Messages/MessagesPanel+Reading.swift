@@ -1,0 +1,175 @@
+import WarrenChanges
+package import WarrenMessagesModel
+
+/// Beginning the reading of a queue, a tail or a stream.
+extension PanelContext {
+    package var feed: MessageFeed? { self[MessagesPanel.self].feed }
+
+    /// Whether the Messages panel shows one message instead of the list.
+    var isMessageOpen: Bool { feed?.openAt != nil }
+
+    /// Replaces the reading and opens the Messages panel. The filter stays while the object is the same.
+    func showReading(_ order: ReadOrder, _ ticket: Ticket) -> [PanelEffect] {
+        let filter = feed?.order.target == order.target ? feed?.log.filter : nil
+        let next = MessageFeed(order, ticket, filter: filter ?? MessageSelection(), at: now)
+        return [MessagesPanel.change { $0.feed = next }, .show(.messages)]
+    }
+
+    /// Begins a tail, after a confirmation if it changes routing.
+    func tail(_ order: TailOrder) -> [PanelEffect] {
+        let mutation = Mutation.tail(order, newTicket)
+        return [order.takesUnroutable ? .confirm(mutation) : .send(mutation)]
+    }
+
+    package func read(_ stream: QueueID, from start: StreamStart) -> [PanelEffect] {
+        [.status(nil)] + showReading(.stream(stream, from: start), newTicket) + [
+            .read(.begin(newTicket, stream, start))
+        ]
+    }
+
+    /// Ends the reading; its messages stay on the screen.
+    package func stopReading() -> [PanelEffect] {
+        guard let feed, feed.isActive else { return [] }
+        return [MessagesPanel.change { $0.feed?.phase = .stopped }, .read(.stop(feed.ticket))]
+    }
+
+    /// Starts an ended reading again: a new tail, a queue from its front, or a stream behind the latest message.
+    func readAgain() -> [PanelEffect] {
+        guard let old = feed else { return [] }
+        switch old.order {
+        case .tail(let order): return tail(order)
+        case .queue(let id, _, _): return askToBrowse(id)
+        case .stream(let id, let start):
+            return read(id, from: old.offsets.map { .offset(min($0.latest, .max - 1) + 1) } ?? start) + [
+                MessagesPanel.change { own in
+                    own.feed?.log = old.log
+                    own.feed?.offsets = old.offsets
+                }
+            ]
+        }
+    }
+
+    /// Filters the messages. A stream is read again from where it began, because older matches may be forgotten.
+    func filterMessages(_ filter: MessageSelection) -> [PanelEffect] {
+        guard let old = feed, filter != old.log.filter else { return [] }
+        let set = MessagesPanel.change { $0.feed?.log.setFilter(filter) }
+        guard case .stream(let id, _) = old.order, let first = old.offsets?.first, old.log.kept < old.log.received
+        else { return [set] }
+        return [set, MessagesPanel.update { _, state in state.read(id, from: .offset(first)) }]
+    }
+}
+
+extension MessageFeed {
+    /// The code of an action that only changes the reading.
+    static func changing(_ change: @escaping @Sendable (inout MessageFeed) -> Void)
+        -> @Sendable (any PanelContext) -> [PanelEffect]
+    {
+        { _ in
+            [
+                MessagesPanel.change { own in
+                    guard var feed = own.feed else { return }
+                    change(&feed)
+                    own.feed = feed
+                }
+            ]
+        }
+    }
+}
+
+/// Following a reading.
+extension MessagesPanel {
+    /// Ends the reading if the change that was to begin it has failed.
+    static func fail(after result: Result<MutationResult, EndpointError>) -> [PanelEffect] {
+        guard case .failure(let error) = result else { return [] }
+        return [change { $0.feed?.phase = .failed(error.message) }]
+    }
+
+    package mutating func receive(_ news: ReadNews, _ state: any PanelContext) -> [PanelEffect] {
+        switch news {
+        case .arrived(let ticket, let messages, let status):
+            if feed?.ticket == ticket, feed?.isActive == true { feed?.receive(messages, status) }
+        case .holds(let ticket, let status): if feed?.ticket == ticket { feed?.hold = status }
+        case .fetched(let ticket, let messages, let reason):
+            guard feed?.ticket == ticket else { break }
+            feed?.log.append(messages)
+            feed?.withoutAMQP = reason
+            feed?.phase = .stopped
+        case .ended(let ticket, let reason):
+            guard let ended = feed, ended.ticket == ticket, ended.isActive else { break }
+            feed?.phase = .failed(reason)
+            guard state.panel != .messages else { break }
+            return [.refuse("The \(ended.isQueue ? "reading of " : "")\(ended.title) ended: \(reason)")]
+        case .firstOffset(let stream, let result):
+            let now = state.now
+            return [
+                StreamsPanel.change { if $0.firstOffset?.stream == stream { $0.firstOffset?.found(result, at: now) } }
+            ]
+        }
+        return []
+    }
+
+    /// The editor has ended.
+    package mutating func edited(_ body: [UInt8], _ state: any PanelContext) -> [PanelEffect] {
+        guard let feed, let entry = feed.chosen.first, entry.number == feed.draft?.number else { return [] }
+        // Most editors end the last line.
+        let body = body.last == 10 && entry.message.body.last != 10 ? Array(body.dropLast()) : body
+        self.feed?.draft?.body = body
+        guard body != entry.message.body else { return [.note("edit: the body is unchanged; nothing was sent")] }
+        return [.form(.move(feed.choice, body: body, copies: state.copiesDirectory, at: state.now))]
+    }
+
+    /// Prepares what the panel draws, and asks for more messages if they fit.
+    package mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect] {
+        guard var settled = feed else { return [] }
+        let isLookedAt = state.panel == .messages || settled.sendBack != nil
+        let busyAt = state[QueuesPanel.self].move != nil ? state.now : isLookedAt ? state.inputAt : .zero
+        settled.touchedAt = max(settled.touchedAt, busyAt)
+        if settled.isHolding, state.now - settled.touchedAt >= MessageFeed.idleTime { return state.stopReading() }
+        defer { feed = settled }
+        if state.panel == .messages {
+            let layout = state.messagesLayout
+            if layout.groups == nil { settled.isInGroups = false }
+            settled.log.top = layout.top(of: settled.log)
+            if settled.openAt != nil || layout.preview != nil {
+                settled.settlePage(
+                    width: layout.pageWidth(isOpen: settled.openAt != nil, in: state.panelSize), clock: state.clock)
+            }
+            let last = max(0, (settled.page?.lines.count ?? 0) - layout.page.count)
+            settled.openAt = settled.openAt.map { max(0, min($0, last)) }
+        }
+        let asks = settled.phase == .running && !settled.isAsking && settled.log.hasRoom
+        if asks { settled.isAsking = true }
+        return (asks ? [.read(.more(settled.ticket))] : []) + settled.settleSendBack(state)
+    }
+
+    package mutating func perform(_ action: Action, _ state: any PanelContext) -> [PanelEffect]? {
+        let leave: [PanelEffect] = [.status(nil), .show(state.lastPanel ?? .exchanges)]
+        guard feed != nil else { return action == .back ? leave : nil }
+        let layout = state.messagesLayout
+        if let step = action.step {
+            if let line = feed?.openAt {
+                feed?.openAt = line + step.lines(height: layout.page.count)
+            } else if feed?.isInGroups == true {
+                feed?.log.moveGroup(by: step.lines(height: layout.groups?.rows ?? 0))
+            } else {
+                let follows = step == .last && feed?.isQueue == false
+                feed?.log.move(by: step.lines(height: layout.rows.count))
+                feed?.log.follows = follows
+            }
+            return []
+        }
+        switch action {
+        case .open:
+            feed?.log.follows = false
+            feed?.openAt = 0
+        case .back where state.isMessageOpen: feed?.openAt = nil
+        case .back where feed?.log.marks.isEmpty == false: feed?.log.clearMarks()
+        case .back where feed?.log.filter.isEmpty == false: return state.filterMessages(MessageSelection())
+        case .back: return state.stopReading() + leave
+        case .pause where feed?.isQueue == false && !state.isMessageOpen && !state.showsPast && !state.monitor.isPaused:
+            feed?.log.follows.toggle()
+        default: return nil
+        }
+        return []
+    }
+}

@@ -1,0 +1,166 @@
+import WarrenChanges
+import WarrenMessagesModel
+
+/// The one browser for the messages of a queue, a tail and a stream.
+package struct MessagesPanel: BackgroundPanel {
+    package static let title = PanelTitle(tab: "Messages", summary: "the messages of a queue, a stream or a tail")
+    package static let polls: Set<Resource> = [.list(.exchanges)]
+    package static let isPerVhost = false
+    package static let noTarget = "no message has arrived"
+    package static let actions = PanelActions(
+        both: [
+            .switchToGroups, .groupBy, .markMessage, .markMessages, .filterMessages, .bodyFormat, .previousMessage,
+            .nextMessage,
+            .moveMessages, .dropMessages, .saveMessages, .editMessage, .copyBody, .changeReading, .readAgain,
+        ])
+
+    /// The reading that is shown.
+    package var feed: MessageFeed?
+
+    package init() {}
+
+    package static func activity(_ state: any PanelContext) -> Activity? {
+        guard let feed = state.feed, feed.isActive else { return nil }
+        // The key that stops is meant for a move that runs.
+        if feed.isQueue, state[QueuesPanel.self].move != nil { return nil }
+        let (name, stop) = (feed.order.target.name, state.keyName(of: .stopMove))
+        let line =
+            feed.isQueue
+            ? "holding \((feed.hold?.held ?? 0).grouped) of \(name)  :messages shows them  \(stop) puts them back"
+            : "\(feed.isTail ? "tail of" : "stream") \(name): \(feed.log.received.grouped) received  :messages shows it  \(stop) stops it"
+        // A tail that the user cannot see must not stay bound on its broker, nor messages be held there.
+        return Activity(line: state.panel == .messages ? nil : line, onSwitch: .stops, stop: state.stopReading())
+    }
+
+    package static func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
+        MessagesPanelView.draw(state, &canvas)
+    }
+
+    /// The queue, the exchange or the stream, once a message is selected.
+    package static func target(_ state: any PanelContext) -> ObjectRef? {
+        state.feed.flatMap { $0.log.selected == nil ? nil : ObjectRef(.messages, $0.order.target) }
+    }
+
+}
+
+extension Action {
+    /// The Exchanges panel offers it.
+    static let tail = Action(
+        name: "tail", defaultKeys: ["m"], label: "tail",
+        description: "watch copies of the messages that pass the exchange",
+        group: .change, isDangerous: true, needsSelection: true, needs: [.tailable], footerRank: 3, naming: .target,
+        run: { state in
+            state.act(on: state.targetExchange) { [.form(.tail(TailOrder(exchange: $0), at: state.now))] }
+        })
+
+    static let filterMessages = Action(
+        name: "filter-messages", defaultKeys: ["/"], label: "filter",
+        description: "show only some: by text, key, header, reason or age",
+        group: .list, needs: [.feed], footerRank: 2,
+        run: { state in [.form(.filterMessages(state.feed?.log.filter ?? MessageSelection(), at: state.now))] })
+
+    static let bodyFormat = Action(
+        name: "body-format", defaultKeys: ["d"], label: "JSON/text/hex",
+        description: "decode the body in the next way: JSON, text, hex",
+        group: .list, needsSelection: true, needs: [.shownMessage], footerRank: 3,
+        run: MessageFeed.changing { feed in
+            guard let page = feed.page, let place = page.formats.firstIndex(of: page.format) else { return }
+            feed.format = page.formats[(place + 1) % page.formats.count]
+        })
+
+    static let previousMessage = Action(
+        name: "previous-message", defaultKeys: [.left, "h"], label: "previous",
+        description: "open the message before this one",
+        group: .move, needs: [.openMessage], footerRank: 1,
+        run: MessageFeed.changing { $0.turnMessage(-1) })
+
+    static let nextMessage = Action(
+        name: "next-message", defaultKeys: [.right, "l"], label: "next",
+        description: "open the message after this one",
+        group: .move, needs: [.openMessage], footerRank: 1,
+        run: MessageFeed.changing { $0.turnMessage(1) })
+
+    static let changeReading = Action(
+        name: "change-reading", defaultKeys: ["c"], label: "change",
+        description: "read with another key, limit, offset or count",
+        group: .list, needs: [.feed, .gateForReading], footerRank: 4,
+        run: { state in
+            switch state.feed?.order {
+            case .tail(let order): [.form(.tail(order, at: state.now))]
+            case .stream(let id, _): [.form(.read(id, utcOffset: state.clock.offset, at: state.now))]
+            case .queue(let id, _, _): state.askToBrowse(id)
+            case nil: []
+            }
+        })
+
+    static let readAgain = Action(
+        name: "read-again", defaultKeys: ["r"], label: "restart",
+        description: "read the queue or the tail again, or on in the stream",
+        group: .list, needs: [.feed, .endedReading, .gateForReading], footerRank: 1,
+        run: { $0.readAgain() })
+}
+
+extension MessageFeed {
+    fileprivate mutating func turnMessage(_ step: Int) {
+        log.move(by: step)
+        openAt = 0
+    }
+}
+
+extension Precondition {
+    fileprivate static let feed = Precondition { $0.feed == nil ? "nothing is tailed or read" : nil }
+    fileprivate static let endedReading = Precondition { $0.feed?.isActive == true ? "it is still running" : nil }
+    fileprivate static let openMessage = Precondition { $0.isMessageOpen ? nil : "no message is open" }
+
+    fileprivate static let shownMessage = Precondition { state in
+        state.messagesLayout.preview == nil ? openMessage.refusal(state) : nil
+    }
+
+    /// A tail declares a queue and bindings, and a queue's messages are delivered; reading a stream changes nothing.
+    fileprivate static let gateForReading = Precondition { state in
+        if case .stream? = state.feed?.order { nil } else { state.writeGuard.refusal(at: state.now) }
+    }
+
+    fileprivate static let tailable = Precondition { state in
+        guard let id = state.targetExchange else { return state.list.opened == nil ? nil : "open one exchange first" }
+        let listed = state.monitor.exchanges.value?.items.first { $0.id == id }
+        return TailPlan.refusal(of: listed ?? ExchangeInfo(vhost: id.vhost, name: id.name))
+    }
+}
+
+extension Mutation {
+    /// Begins a tail. The change ends when the queue is bound; the tail goes on.
+    static func tail(_ order: TailOrder, _ ticket: Ticket) -> Mutation {
+        Mutation(
+            words: Words(verb: "tail", inProgress: "Tailing", noun: "exchange", title: order.exchange.name),
+            target: order.exchange,
+            logged: [
+                "key": .string(order.key), "unroutable": .bool(order.takesUnroutable), "rate": .integer(order.rate),
+            ],
+            request: ticket,
+            readBlastRadius: { endpoint throws(EndpointError) in
+                _ = try await TailPlan.read(order, at: endpoint)
+                return BlastRadius { _ in
+                    [
+                        "While the tail runs, the messages that it matches count as routed, even if no queue gets them.",
+                        "Mandatory publishers do not get them back, and take them for delivered.",
+                        "Dead letters that a quorum queue keeps until they have a route here are lost.",
+                    ]
+                }
+            },
+            willStart: { $0.showReading(.tail(order), ticket) },
+            perform: { context throws(EndpointError) in
+                let worker = context.worker(MessageFeedWorker.self)
+                guard try await worker.begin(.tail(order), ticket, at: context.endpoint) else {
+                    throw .notBegun("the tail", reason: "it was stopped")
+                }
+                return .accepted
+            },
+            usesAMQP: true,
+            didEnd: { state, result in
+                guard case .failure = result, state.feed?.ticket == ticket else { return [] }
+                // The panel shows the reason.
+                return MessagesPanel.fail(after: result) + (state.panel == .messages ? [.status(nil)] : [])
+            })
+    }
+}

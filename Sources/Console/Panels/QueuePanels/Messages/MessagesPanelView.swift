@@ -1,0 +1,223 @@
+import WarrenMessagesModel
+
+/// The boxes of the Messages panel.
+struct MessagesLayout {
+    /// The list: what has arrived, the column heads, the rows, and what the state means.
+    let box: Rect
+    let rows: Range<Int>
+    let words: Rect
+    /// Under the list; nil on a low screen.
+    let groups: Rect?
+    /// The selected message: beside the list on a wide screen, under it on a tall one.
+    let preview: Rect?
+    /// The rows of the open message.
+    let page: Range<Int>
+
+    /// The rows between tabs and footer at 80×24: the preview leaves the list at least these.
+    private static let standardBody = ChromeLayout(Size(columns: 80, rows: 24)).panel.rows
+
+    init(_ size: Size, groups groupCount: Int) {
+        let whole = Rect(size)
+        page = (0..<size.rows).dropFirst().dropLast()
+        let side: Rect
+        if size.columns >= 110 {
+            (side, preview) = (whole.share(0, of: 2), whole.share(1, of: 2))
+        } else {
+            side = size.rows >= ListLayout.previewHeight ? whole.top(max(size.rows / 2, Self.standardBody)) : whole
+            preview = side.rows < whole.rows ? whole.below(side.rows) : nil
+        }
+        let groupRows = side.rows >= 12 ? min(groupCount, side.rows / 5) : 0
+        box = side.top(side.rows - (groupRows > 0 ? groupRows + 2 : 0))
+        groups = groupRows > 0 ? side.below(box.rows) : nil
+        let list = TitledBox.inside(box).below(2)
+        let count = max(0, list.rows - (list.rows >= 8 ? 2 : 1))
+        (rows, words) = (list.row..<list.row + count, list.below(count))
+    }
+
+    /// The width of the lines of a message.
+    func pageWidth(isOpen: Bool, in size: Size) -> Int {
+        (isOpen ? size.columns : preview?.columns ?? size.columns) - 4
+    }
+
+    /// The first row on the screen.
+    func top(of log: MessageLog) -> Int {
+        TableWidget.offset(previous: log.top, selected: log.cursor, visible: rows.count, count: log.rows.count)
+    }
+}
+
+extension PanelContext {
+    var messagesLayout: MessagesLayout { MessagesLayout(panelSize, groups: feed?.log.groups.count ?? 0) }
+}
+
+/// Draws the list of messages with their groups and the selected one, or the one that is open.
+enum MessagesPanelView {
+    static func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
+        let whole = Rect(canvas.size)
+        guard let feed = state.feed else {
+            let text =
+                "Nothing is read. Select a queue (\(state.keyName(opening: .queues))), a stream or an exchange "
+                + "(\(state.keyName(opening: .exchanges))) and press \(state.keyName(of: .browse))."
+            let words = RowDescription(text: text, role: .dim)
+            let needed = 2 + words.lines(width: whole.columns - 4, limit: whole.rows).count
+            let box = RelatedObjects.fill(whole, under: needed, state, &canvas) { relatedObjects(state.monitor) }
+            TitledBox("messages", isFocused: true).drawBorder(in: box, &canvas)
+            return words.draw(in: TitledBox.inside(box), &canvas)
+        }
+        let layout = MessagesLayout(canvas.size, groups: feed.log.groups.count)
+        if let top = feed.openAt, let page = feed.page {
+            let hidden = page.lines.count - top - layout.page.count
+            let name = name(of: feed, state) + " in " + feed.order.target.name
+            let failure = if case .failed = feed.phase { feed.state } else { nil as Phrase? }
+            drawBorder(
+                TitledBox(name, isFocused: true), failure ?? (hidden > 0 ? "\(hidden) more" : "", .key), in: whole,
+                &canvas)
+            return draw(page.lines.dropFirst(top), in: TitledBox.inside(whole), &canvas)
+        }
+        drawList(feed, state, layout, &canvas)
+        if let area = layout.groups { drawGroups(feed, state, in: area, &canvas) }
+        guard let preview = layout.preview else { return }
+        // Half of the rows stay with the message, so that the boxes under it do not move with each message.
+        let needed = max(2 + (feed.page?.lines.count ?? 0), whole.rows / 2)
+        let id = feed.order.target
+        let area = RelatedObjects.fill(preview, under: needed, state, &canvas) {
+            RelatedObjects(
+                charts: feed.isTail
+                    ? ExchangesPanel.charts(.exchange(id), state.monitor) : QueueCharts.all(.queue(id), state.monitor))
+        }
+        let more = needed > area.rows ? "\(state.keyName(of: .open)) shows all" : nil
+        TitledBox(name(of: feed, state), note: more).drawBorder(in: area, &canvas)
+        draw(feed.page?.lines[...] ?? [], in: TitledBox.inside(area), &canvas)
+    }
+
+    /// The exchanges that have something to tail, the busiest first.
+    private static func relatedObjects(_ monitor: MonitorState) -> RelatedObjects {
+        let used = (monitor.exchanges.value?.items ?? []).filter {
+            $0.publishIn != nil && TailPlan.refusal(of: $0) == nil
+        }
+        .sorted { ($0.publishIn?.value ?? 0) > ($1.publishIn?.value ?? 0) }
+        return RelatedObjects(
+            lists: used.isEmpty ? [] : [RelatedObjects.List("Exchanges to tail", used, ExchangeRows.columns)])
+    }
+
+    private static func name(of feed: MessageFeed, _ state: any PanelContext) -> String {
+        guard let entry = feed.log.selected else { return "" }
+        return entry.message.offset.map { "offset \($0)" }
+            ?? "message \((entry.number + 1).grouped)" + (feed.isTail ? " at \(clock(entry.message, state))" : "")
+    }
+
+    private static func drawBorder(_ box: TitledBox, _ note: Phrase, in area: Rect, _ canvas: inout Canvas) {
+        var box = box
+        box.title = TextWidth.cutMiddle(box.title, area.columns - 9 - TextWidth.of(note.text))
+        box.drawBorder(in: area, &canvas)
+        canvas.putInCorner([note.text], note.role, of: area)
+    }
+
+    private static func drawList(
+        _ feed: MessageFeed, _ state: any PanelContext, _ layout: MessagesLayout, _ canvas: inout Canvas
+    ) {
+        let marked = feed.log.marks.isEmpty ? nil : "\(feed.log.marks.count.grouped) marked"
+        let box = TitledBox(feed.title, note: marked, isFocused: !feed.isInGroups, noteRole: .key)
+        drawBorder(box, feed.state, in: layout.box, &canvas)
+        let inside = TitledBox.inside(layout.box)
+        var pen = inside.column
+        for (text, role) in feed.figures where pen + min(TextWidth.of(text), 20) <= inside.endColumn {
+            pen += canvas.put(TextWidth.cutEnd(text, inside.endColumn - pen), role, column: pen, row: inside.row) + 2
+        }
+        let table = Rect(column: 1, row: inside.row + 1, columns: layout.box.columns - 2, rows: layout.rows.count + 1)
+        canvas.draw(in: table) { drawRows(feed, state, top: layout.top(of: feed.log), &$0) }
+        // Without messages there is room for a long reason.
+        feed.words(key: state.keyName(of:)).draw(in: feed.log.rows.isEmpty ? inside.below(2) : layout.words, &canvas)
+    }
+
+    private typealias Cells = (head: String, isFigure: Bool, role: ThemeRole, text: (MessageLog.Entry) -> String)
+
+    /// The columns before the body; the last ones give way first.
+    private static func columns(_ feed: MessageFeed, _ state: any PanelContext) -> [Cells] {
+        let now = Int(min(max(state.wallTime, 0), 1e12))
+        let place: Cells =
+            switch feed.order {
+            case .tail: ("RECEIVED", false, .dim, { clock($0.message, state) })
+            case .stream: ("OFFSET", true, .dim, { $0.message.offset.map { "\($0)" } ?? "" })
+            case .queue: ("#", true, .dim, { "\($0.number + 1)" })
+            }
+        let key: Cells = (
+            "KEY", false, .text, { String(decoding: $0.message.failure?.keys.first ?? $0.message.key, as: UTF8.self) }
+        )
+        let size: Cells = ("SIZE", true, .dim, { Figures.bytes($0.message.size) })
+        guard feed.isQueue else { return [place, key, size] }
+        let age: Cells = ("AGE", true, .dim, { Figures.age($0.message.since.map { .seconds(now - $0) }) })
+        let why: Cells = ("WHY", false, .text, { $0.message.failure?.reason ?? "" })
+        let from: Cells = ("FROM", false, .text, { $0.message.failure?.originName ?? "" })
+        return [place, age, why, from, size, key]
+    }
+
+    /// Fills the canvas with the heads and the rows.
+    private static func drawRows(_ feed: MessageFeed, _ state: any PanelContext, top: Int, _ canvas: inout Canvas) {
+        let (log, end) = (feed.log, canvas.size.columns - 1)
+        let shown = log.rows.dropFirst(top).prefix(max(0, canvas.size.rows - 1))
+        // The latest messages count too, so that the columns do not move with every message.
+        let measured = shown + log.rows.suffix(20)
+        var pen = 3
+        for column in columns(feed, state) {
+            let longest = measured.map { TextWidth.of(column.text($0)) }.max() ?? 1
+            let width = max(column.head.count, min(longest, max(12, end / 4)))
+            guard longest > 0, pen + width <= end else { continue }
+            canvas.put(column.head, .header, column: pen, row: 0, cell: width, alignsRight: column.isFigure)
+            for (row, entry) in zip(1..., shown) {
+                canvas.put(
+                    column.text(entry), column.role, column: pen, row: row, cell: width, alignsRight: column.isFigure)
+            }
+            pen += width + 2
+        }
+        let bodyWidth = end - pen >= 10 ? end - pen : 0
+        canvas.put("BODY", .header, column: pen, row: 0, width: bodyWidth)
+        let group = feed.isInGroups && log.marks.isEmpty ? log.selected?.group : nil
+        for (row, entry) in zip(1..., shown) {
+            let preview = bodyWidth > 0 ? ShownBody(entry.message).preview(width: bodyWidth) : ""
+            canvas.put(TextWidth.cutEnd(preview, bodyWidth), .text, column: pen, row: row)
+            if log.marks.contains(entry.number) || entry.group == group { canvas.put("✓", .key, column: 1, row: row) }
+            if top + row - 1 == log.cursor, !feed.isInGroups { select(row, &canvas) }
+        }
+    }
+
+    private static func select(_ row: Int, _ canvas: inout Canvas) {
+        canvas.put(">", .key, column: 0, row: row)
+        canvas.restyle(Rect(column: 0, row: row, columns: canvas.size.columns, rows: 1), .selection)
+    }
+
+    private static func drawGroups(
+        _ feed: MessageFeed, _ state: any PanelContext, in area: Rect, _ canvas: inout Canvas
+    ) {
+        let (log, rows) = (feed.log, area.rows - 2)
+        TitledBox(
+            "By \(log.grouping.title)", count: Figures.part(rows, of: log.groups.count),
+            key: state.keyName(of: .switchToGroups), note: "\(state.keyName(of: .groupBy)) groups by something else",
+            isFocused: feed.isInGroups
+        ).drawBorder(in: area, &canvas)
+        let top = TableWidget.offset(previous: 0, selected: log.groupCursor, visible: rows, count: log.groups.count)
+        canvas.draw(in: area.inset(columns: 1, rows: 1)) { canvas in
+            let (meter, figure) = (canvas.size.columns / 8, (log.groups.first?.count ?? 0).grouped.count)
+            for (row, group) in log.groups.dropFirst(top).prefix(rows).enumerated() {
+                canvas.putMeter(Double(group.count) / Double(log.rows.count), column: 1, row: row, width: meter)
+                canvas.put(group.count.grouped, .text, endingAt: meter + 2 + figure, row: row)
+                let label = TextWidth.cutEnd(group.label.prefix(500), canvas.size.columns - meter - figure - 4)
+                canvas.put(label, .text, column: meter + 3 + figure, row: row)
+                if feed.isInGroups, top + row == log.groupCursor { select(row, &canvas) }
+            }
+        }
+    }
+
+    /// The local time of day at which a message arrived: "09:30:05.120".
+    private static func clock(_ message: ReadMessage, _ state: any PanelContext) -> String {
+        state.clock.time(Double(message.receivedAt) / 1_000, decimals: 3)
+    }
+
+    private static func draw(_ lines: ArraySlice<[Phrase]>, in area: Rect, _ canvas: inout Canvas) {
+        for (row, line) in zip(area.row..<area.endRow, lines) {
+            var pen = area.column
+            for (text, role) in line {
+                pen += canvas.put(text, role, column: pen, row: row, width: area.endColumn - pen)
+            }
+        }
+    }
+}

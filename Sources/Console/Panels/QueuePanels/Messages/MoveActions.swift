@@ -1,0 +1,91 @@
+import Foundation
+import WarrenChanges
+package import WarrenMessagesModel
+
+extension Action {
+    package static let move = Action(
+        name: "move", defaultKeys: ["M"], label: "move",
+        description: "move or copy messages: to a queue, an exchange, their origin",
+        group: .change, isDangerous: true, needsSelection: true,
+        needs: [QueueCheck.notExclusive, .reachable, .noStream("messages cannot be taken out of a stream")].map(\.need)
+            + [.noRunningMove],
+        footerRank: 8, naming: .target,
+        run: { state in
+            state.act(on: state.targetQueue) { id in
+                let sendsBack = state.monitor.problems.roles[id] == .deadLetters
+                return [
+                    .form(
+                        .move(
+                            from: id, sendsBack: sendsBack, copies: state.copiesDirectory, state.newTicket,
+                            at: state.now
+                        ))
+                ]
+            }
+        })
+}
+
+extension Mutation {
+    /// Moves, copies, saves, restores or drops messages in the background. `holder` is the reading that holds the listed
+    /// ones, and `summary` the first sentence of its confirmation.
+    package static func move(_ order: MoveOrder, heldBy holder: Ticket? = nil, summary: String? = nil) -> Mutation {
+        let (verb, inProgress) = order.verbs
+        return Mutation(
+            words: Words(
+                verb: verb, inProgress: inProgress.capitalizedFirst, noun: "queue",
+                title: order.from.name + (order.namesTarget ? " to \(order.target.words)" : ""),
+                button: order.target == .nowhere ? "Drop" : "Start"),
+            target: order.from, logged: order.logged, request: order,
+            readBlastRadius: { endpoint throws(EndpointError) in
+                try await .moving(order, summary: [summary ?? order.summary], at: endpoint)
+            },
+            refusal: { state in Precondition.noRunningMove.refusal(state).map { "move: \($0)" } },
+            willStart: { state in
+                let move = MoveUnderWay(order: order, startedAt: state.now)
+                // The progress has a line of its own.
+                return [QueuesPanel.change { $0.move = move }, .status(nil)]
+            },
+            perform: { context throws(EndpointError) in .moved(try await context.move(order, heldBy: holder), by: order)
+            },
+            onlyReads: order.keeps && order.source != .queue && !order.publishes,
+            usesAMQP: order.source == .queue || order.publishes,
+            job: .move,
+            didEnd: { state, result in
+                let end =
+                    [QueuesPanel.change { $0.move = nil }]
+                    + (state[QueuesPanel.self].move?.isStopping == true ? [.appendToStatus("; stopped")] : [])
+                guard case .success(.moved(let tally, _)) = result, let holder, state.feed?.ticket == holder else {
+                    return end
+                }
+                return end
+                    + MessageFeed.changing { feed in
+                        feed.log.remove(tags: tally.gone)
+                        if tally.moved == order.count { feed.log.clearMarks() }
+                    }(state)
+            })
+    }
+}
+
+extension BlastRadius {
+    /// What an order will do to its messages. The name must be typed if the broker could drop one of which there is no copy.
+    static func moving(_ order: MoveOrder, summary: [String], at endpoint: any Inspecting) async throws(EndpointError)
+        -> BlastRadius
+    {
+        // A form asks while a name is being typed, and the plan reads the whole virtual host.
+        if case .queue(let name) = order.target {
+            _ = try await endpoint.listedQueue(QueueID(vhost: order.from.vhost, name: name), withStatistics: false)
+        }
+        let notice = MoveNotice(try await MovePlan.read(order, at: endpoint))
+        return BlastRadius(needsTypedName: notice.risksLoss, warnings: notice.warnings) { _ in
+            summary + notice.destinations + notice.details
+        }
+    }
+}
+
+extension BrokerServices {
+    /// Carries out an order, and posts its progress.
+    package func move(_ order: MoveOrder, heldBy holder: Ticket? = nil) async throws(EndpointError) -> MoveTally {
+        let holding = holder.flatMap { worker(MessageFeedWorker.self).mover(of: $0) }
+        guard let mover = holding ?? mover else { throw .notBegun("the move", reason: "no AMQP address is known") }
+        return try await mover.move(order, at: endpoint) { post([.moving($0)]) }
+    }
+}

@@ -1,0 +1,118 @@
+import Foundation
+package import WarrenMessagesModel
+
+extension Form {
+    package enum TargetType: String, CaseIterable {
+        case queue = "a queue", exchange = "an exchange", origin = "their origin"
+    }
+    private enum MoveMode: String, CaseIterable { case move, copy }
+    private enum AfterSaving: String, CaseIterable { case keep = "keep them", remove = "remove them" }
+
+    /// Moves or copies the messages of a queue: to a queue, through an exchange, or back to where they failed. `sendsBack`
+    /// chooses the last of these beforehand. `ticket` is for the reading that sending back begins with.
+    package static func move(from queue: QueueID, sendsBack: Bool, copies: String?, _ ticket: Ticket, at now: Duration)
+        -> Form
+    {
+        Form(
+            "Move messages of \(queue.name)", verb: "Start",
+            fields: targetFields(in: queue.vhost, sendsBack: sendsBack) + [
+                .suggestion(.count, "all"), .text(.selection), .choice(.mode, MoveMode.allCases),
+            ] + safetyField(copies), at: now
+        ) { fields throws(Problem) in
+            var order = MoveOrder(
+                from: queue, to: try target(fields, from: queue), keeps: fields[.mode].chosen(MoveMode.self) != .move)
+            order.selection = try selection(fields[.selection].text, field: .selection)
+            let limit = order.keeps ? HoldStatus.maxMessages : MoveOrder.all
+            guard let count = fields[.count].text == "all" ? limit : Int(fields[.count].text),
+                (1...limit).contains(count)
+            else {
+                throw Problem(.count, "all, or a count from 1 to \(limit.grouped)")
+            }
+            (order.count, order.safetyCopies) = (count, safetyCopies(copies, fields))
+            return (order.target == .origin ? Mutation.browse(order.look, ticket, for: order) : .move(order))
+                .withPreview
+        }.overAMQP
+    }
+
+    /// The same for the messages that are chosen in the browser; with `body`, for one that was edited.
+    package static func move(_ choice: MessageChoice, body: [UInt8]? = nil, copies: String?, at now: Duration) -> Form {
+        let sendsBack = choice.messages.allSatisfy { $0.failure != nil }
+        let summary = choice.words + (body.map { " It gets the new body of \($0.count.counting("byte"))." } ?? "")
+        let own = body != nil && !sendsBack && choice.holder != nil ? choice.from.name : ""
+        return Form(
+            body == nil ? "Move messages of \(choice.from.name)" : "Publish the edited message", verb: "Start",
+            fields: targetFields(in: choice.from.vhost, to: own, sendsBack: sendsBack) + [
+                .choice(.mode, choice.holder == nil ? [.copy] : MoveMode.allCases)
+            ] + safetyField(choice.holder == nil ? nil : copies), at: now
+        ) { fields throws(Problem) in
+            let target = try target(fields, from: body == nil && choice.holder != nil ? choice.from : nil)
+            var order = choice.order(to: target, keeps: fields[.mode].chosen(MoveMode.self) != .move, body: body)
+            order.safetyCopies = safetyCopies(copies, fields)
+            return .move(order, heldBy: choice.holder, summary: summary).withPreview
+        }.overAMQP.about(summary)
+    }
+
+    /// Writes the chosen messages to a file.
+    package static func save(_ choice: MessageChoice, as name: String, at now: Duration) -> Form {
+        let summary = "\(choice.words) They go to a file of JSON lines that only you can read."
+        return Form(
+            "Save messages of \(choice.from.name)", verb: "Save",
+            fields: [
+                .suggestion(.file, name).hint("'warren messages restore FILE QUEUE' publishes them again."),
+                .choice(.afterSaving, choice.holder == nil ? [.keep] : AfterSaving.allCases)
+                    .hint("A message is removed only once it is on the disk."),
+            ], at: now
+        ) { fields throws(Problem) in
+            if fields[.file].text.isEmpty { throw Problem(.file, "enter the name of a file") }
+            let path = URL(filePath: NSString(string: fields[.file].text).expandingTildeInPath).path(
+                percentEncoded: false)
+            let order = choice.order(to: .file(path), keeps: fields[.afterSaving].chosen(AfterSaving.self) != .remove)
+            return .move(order, heldBy: choice.holder, summary: summary).withPreview
+        }.about(summary)
+    }
+
+    /// The switch with which the user declines a safety copy; none if no copy may be kept.
+    static func safetyField(_ copies: String?) -> [Field] {
+        let hint = "Saves any message that the broker could drop because of this."
+        return copies == nil ? [] : [.flag(.safetyCopy, true).hint(hint)]
+    }
+
+    static func safetyCopies(_ copies: String?, _ fields: [Field]) -> String? {
+        fields[.safetyCopy].isOn ? copies : nil
+    }
+
+    package static func selection(_ text: String, field: FieldKey) throws(Problem) -> MessageSelection {
+        guard text.utf8.count <= 500 else { throw Problem(field, "a filter has at most 500 bytes") }
+        do throws(MessageSelection.Problem) { return try MessageSelection(parsing: text) } catch {
+            throw Problem(field, error.text)
+        }
+    }
+
+    private static func targetFields(in vhost: String, to: String = "", sendsBack: Bool) -> [Field] {
+        let kind = Field.choice(.targetType, TargetType.allCases, sendsBack ? .origin : nil)
+        return [
+            .text(.target, to).completing(
+                .destinations(in: vhost, exchangesIf: { $0[.targetType].chosen(TargetType.self) == .exchange })),
+            // A name that is typed means a queue.
+            sendsBack ? kind.following { ($0[.target].text.isEmpty ? TargetType.origin : .queue).rawValue } : kind,
+        ]
+    }
+
+    /// The target of the first two fields. It must not be the queue `source`.
+    private static func target(_ fields: [Field], from source: QueueID?) throws(Problem) -> MoveOrder.Target {
+        let to = fields[.target].text
+        try check(key: to, field: .target)
+        switch fields[.targetType].chosen(TargetType.self) {
+        case .queue:
+            if to.isEmpty { throw Problem(.target, "enter the target queue") }
+            if to === source?.name { throw Problem(.target, "the target must be another queue") }
+            return .queue(to)
+        case .exchange:
+            if to.isEmpty { throw Problem(.target, "enter the exchange; each message keeps its routing key") }
+            return .exchange(to)
+        case .origin, nil:
+            if !to.isEmpty { throw Problem(.target, "leave this empty: each message names its origin") }
+            return .origin
+        }
+    }
+}

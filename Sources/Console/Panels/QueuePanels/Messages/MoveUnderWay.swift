@@ -1,0 +1,38 @@
+package import WarrenMessagesModel
+
+/// A move of messages that runs in the background.
+package struct MoveUnderWay: Hashable, Sendable {
+    package let order: MoveOrder
+    let startedAt: Duration
+    /// Its progress.
+    package var tally = MoveTally()
+    /// Whether it was told to stop.
+    package var isStopping = false
+
+    /// Its progress as text, for the line that every panel shows. `stopKey` is nil on another broker.
+    package func words(at now: Duration, stopKey: String?) -> String {
+        let what =
+            "\(order.verbs.inProgress) \(order.from.name)" + (order.namesTarget ? " → \(order.target.words)" : "")
+        if isStopping { return "\(what): stopping after \(tally.moved.grouped)" }
+        if let reason = tally.waitsFor { return "\(what): waits, \(reason)" }
+        let seconds = max(1, (now - startedAt) / .seconds(1))
+        let rate = Figures.rate(Double(tally.moved) / seconds)
+        let goal = order.count == MoveOrder.all ? "" : " of \(order.count.grouped)"
+        return "\(what): \(tally.moved.grouped)\(goal), \(rate)/s" + (stopKey.map { "  \($0) stops it" } ?? "")
+    }
+}
+
+extension PanelEffect {
+    /// The progress of the running move.
+    static func moving(_ tally: MoveTally) -> PanelEffect { QueuesPanel.change { $0.move?.tally = tally } }
+}
+
+extension Mutation.Job { static let move = Self(name: "move") }
+
+extension Precondition {
+    static let noRunningMove = Precondition { state in
+        state[QueuesPanel.self].move.map {
+            "a move from \($0.order.from.name) is still running; \(state.keyName(of: .stopMove)) stops it"
+        }
+    }
+}

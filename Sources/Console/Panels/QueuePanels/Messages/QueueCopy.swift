@@ -1,0 +1,316 @@
+import Foundation
+import WarrenChanges
+import WarrenConfig
+package import WarrenMessagesModel
+
+/// The file in which a purge or a deletion keeps the messages of a queue.
+package struct QueueCopy: Hashable, Sendable {
+    package static let label = "keep a copy of the messages"
+
+    /// About what a line has besides the body.
+    private static let lineBytes = 200
+    /// How long the statistics may take to show that the queue is empty.
+    private static let patience: Duration = .seconds(20)
+
+    package let queue: QueueID
+    package let path: String
+    /// See ``RestoreFile/notes``.
+    package let notes: String
+
+    /// Publishes the messages to their queue again.
+    package var restore: Mutation {
+        let file = RestoreFile(path: path, notes: notes, savedVhost: queue.vhost, savedQueue: queue.name)
+        return .move(MoveOrder(from: queue, source: .file(file), to: .queue(queue.name)))
+    }
+
+    package var directory: String { (path as NSString).deletingLastPathComponent }
+
+    private var order: MoveOrder {
+        var order = MoveOrder(from: queue, to: .file(path))
+        order.safetyCopies = directory
+        return order
+    }
+
+    private func radius(
+        _ found: QueueInfo, at endpoint: any Inspecting, undo: Undo?, _ condition: String
+    ) async throws(EndpointError) -> BlastRadius {
+        let bytes = both(found.messageBytesReady, found.messagesReady).map { $0 &+ $1 &* Self.lineBytes }
+        let size = bytes.map { "about \(Figures.bytes($0))" } ?? "of unknown size"
+        let notice = MoveNotice(try await MovePlan.read(order, at: endpoint))
+        return BlastRadius(undo: undo, warnings: notice.warnings) { age in
+            [
+                "\(found.messagesReady.map(\.grouped) ?? "The") ready (\(age)) go to a copy, \(size): \(path)",
+                "Each is removed once it is on the disk. " + condition,
+                "A message with another user's user-id can be restored only by that user.",
+            ]
+        }
+    }
+
+    /// A move into the file, under the words of the change that it replaces.
+    private func mutation(inPlaceOf plain: Mutation, perform: @escaping Mutation.Work) -> Mutation {
+        let move = Mutation.move(order)
+        return Mutation(
+            words: plain.words, target: queue, kind: plain.kind, logged: plain.logged.merging(move.logged) { $1 },
+            request: order,
+            refusal: move.refusal, willStart: move.willStart,
+            perform: { context throws(EndpointError) in
+                FileManager.default.createPrivateDirectory(directory)
+                return try await perform(context)
+            }, usesAMQP: true, job: .move, didEnd: move.didEnd, removes: plain.removes)
+    }
+
+    /// Takes the ready messages into the file. No purge follows, which would hit messages that came meanwhile.
+    package func purge(inPlaceOf plain: Mutation) -> Mutation {
+        var purge = mutation(inPlaceOf: plain) { context throws(EndpointError) in
+            .moved(try await context.move(order), by: order)
+        }
+        purge.readBlastRadius = { endpoint throws(EndpointError) in
+            let found = try await endpoint.queue(vhost: queue.vhost, name: queue.name)
+            return try await radius(
+                found, at: endpoint, undo: .restoring(restore, to: queue),
+                "Unacked messages stay, and so do those that arrive meanwhile.")
+        }
+        return purge
+    }
+
+    /// Takes the ready messages into the file, and deletes the queue if it is then empty.
+    func delete(inPlaceOf plain: Mutation) -> Mutation {
+        var deletion = mutation(inPlaceOf: plain) { context throws(EndpointError) in
+            var tally = try await context.move(order)
+            do throws(EndpointError) {
+                if tally.problem == nil { tally.problem = try await deleteIfEmpty(context, &tally) }
+            } catch {
+                tally.problem = error.message
+                if error.leavesResultUnknown, error != .cancelled {
+                    tally.problem = "it is not known whether the queue is deleted: \(error.message)"
+                    return .moved(tally, by: order)
+                }
+            }
+            tally.problem = tally.problem.map { "the queue is not deleted: \($0)" }
+            return .moved(tally, by: order)
+        }
+        deletion.readBlastRadius = { endpoint throws(EndpointError) in
+            let plain = try await plain.readBlastRadius(endpoint)
+            let found = try await endpoint.queue(vhost: queue.vhost, name: queue.name)
+            let undo = plain.undo.map {
+                Undo(
+                    target: queue, hint: "brings it back", question: $0.question, button: "Restore",
+                    sentences: $0.sentences.prefix(1) + Self.restoreSentences, steps: $0.steps + [restore],
+                    refusal: $0.refusal)
+            }
+            let last = found.type == .quorum ? " A message that is published in the last moment is lost." : ""
+            var radius = try await radius(
+                found, at: endpoint, undo: undo,
+                "The queue is deleted only if it is then empty, unacked included, and has no consumer." + last)
+            radius.effects = plain.effects
+            return radius
+        }
+        return deletion
+    }
+
+    fileprivate static let restoreSentences = [
+        "The messages of the copy are published to the end of the queue; a restore that has stopped goes on where it was. The copy stays."
+    ]
+
+    /// Returns why the queue was not deleted; nil if it was.
+    private func deleteIfEmpty(_ context: BrokerServices, _ tally: inout MoveTally) async throws(EndpointError)
+        -> String?
+    {
+        let (endpoint, start) = (context.endpoint, ContinuousClock.now)
+        let lag = try await endpoint.capabilities().statisticsInterval
+        var emptySince: ContinuousClock.Instant?
+        // A consumer may get a message at any moment, and no count would show it in time.
+        let used = "it has a consumer"
+        if tally.consumers > 0 { return used }
+        while true {
+            let found = try await endpoint.listedQueue(queue, withStatistics: false)
+            let isClassic = found.type == nil || found.type == .classic
+            emptySince = found.messages == 0 ? emptySince ?? .now : nil
+            // The counts of a quorum queue are statistics: a zero may be from before the last messages came.
+            if let emptySince, isClassic || .now - emptySince >= lag {
+                // A quorum queue has no `if-empty`, so the queue itself is asked once more.
+                let late = try await context.move(order)
+                tally.moved += late.moved
+                if late.moved > 0 || late.problem != nil { return late.problem ?? "messages keep arriving" }
+                if late.consumers > 0 { return used }
+                guard !Task.isCancelled else { throw .cancelled }
+                try await endpoint.deleteQueue(
+                    vhost: queue.vhost, name: queue.name, ifEmpty: isClassic, ifUnused: isClassic)
+                return nil
+            }
+            if emptySince == nil, .now - start > (isClassic ? lag / 2 : min(Self.patience, lag * 3)) {
+                return found.messages.map { "it still has \(Figures.messages($0)), unacked or new" }
+                    ?? "its count is not known"
+            }
+            do { try await Task.sleep(for: .milliseconds(250)) } catch { throw .cancelled }
+        }
+    }
+}
+
+extension Mutation {
+    /// What a change with a copy has really done: a queue may have stayed, and there may be nothing to restore.
+    package func ended(with tally: MoveTally) -> Mutation {
+        var ended = self
+        if tally.problem != nil, let restore = undo?.steps.last {
+            (ended.removes, ended.undo) = (nil, .restoring(restore, to: target))
+        }
+        if tally.moved == 0 { ended.undo?.steps.removeAll { $0.job != nil } }
+        return ended
+    }
+
+    /// Adds the switch "keep a copy"; `keeping` makes the change that is meant while it is on.
+    func offering(_ copy: QueueCopy?, _ keeping: @escaping @Sendable (QueueCopy, Mutation) -> Mutation) -> Mutation {
+        guard let copy else { return self }
+        var offer = self
+        let label = QueueCopy.label
+        offer.options.append(
+            Option(label: label, isOn: false, isCondition: false) {
+                var kept = keeping(copy, self)
+                kept.options = [Option(label: label, isOn: true, isCondition: false) { offering(copy, keeping) }]
+                return kept
+            })
+        return offer
+    }
+}
+
+extension Undo {
+    /// The warnings about the restore among its steps. The queue may not exist yet, and then only the file is looked at.
+    @Sendable package func readWarnings(_ endpoint: any Inspecting) async throws(EndpointError) -> BlastRadius {
+        guard let order = steps.last?.request as? MoveOrder, case .file(let file) = order.source else {
+            return BlastRadius { _ in [] }
+        }
+        guard steps.count == 1 else {
+            return BlastRadius(warnings: RestoreNotes.warnings(about: file, order, on: endpoint.address)) { _ in [] }
+        }
+        return try await .moving(order, summary: [], at: endpoint)
+    }
+
+    fileprivate static func restoring(_ restore: Mutation, to queue: QueueID) -> Undo {
+        Undo(
+            target: queue, hint: "brings them back",
+            question: "Bring the messages of \(TextWidth.cutMiddle(queue.name, 40)) back?",
+            button: "Restore", sentences: QueueCopy.restoreSentences, steps: [restore])
+    }
+}
+
+extension PanelContext {
+    /// Where this broker's copies are; nil if the console keeps no files.
+    fileprivate var copiesFolder: String? { broker.actionLog?.copies(of: broker.copiesOwner ?? brokerName) }
+
+    /// Where new copies go; nil if none may be made.
+    var copiesDirectory: String? { broker.allowsCopies ? copiesFolder : nil }
+
+    /// Where a copy of the queue would go; nil if none can be made.
+    package func copy(of queue: QueueID) -> QueueCopy? {
+        guard let log = broker.actionLog, let folder = copiesDirectory else { return nil }
+        return QueueCopy(queue: queue, path: folder + "/" + fileName(for: queue), notes: log.restoreNotes)
+    }
+}
+
+// MARK: Old copies
+
+extension Action {
+    package static let copies = Action(
+        name: "copies", defaultKeys: ["U"], label: "copies",
+        description: "list the copies of messages, to restore or remove one",
+        group: .change, needs: [Precondition { $0.broker.actionLog == nil ? "this console keeps no copies" : nil }],
+        run: { state in
+            both(state.copiesFolder, state.broker.actionLog).map {
+                [.request(ListCopies(folder: $0, notes: $1.restoreNotes))]
+            } ?? []
+        })
+}
+
+/// Reads the folder of the copies, and opens a menu of them, the newest first.
+struct ListCopies: Request {
+    private struct Found: Sendable {
+        let path: String
+        let bytes: Int
+        let time: Date
+        let queue: Result<QueueID?, MessageFileError>
+    }
+
+    let folder: String
+    let notes: String
+
+    func send(_ context: BrokerServices) {
+        Task {
+            do {
+                let found = try read()
+                context.post([QueuesPanel.update { _, state in state.dialog == nil ? [menu(of: found)] : [] }])
+            } catch {
+                context.post([.refuse("\(folder) cannot be read: \(error.systemReason)")])
+            }
+        }
+    }
+
+    private func read() throws -> [Found] {
+        guard FileManager.default.fileExists(atPath: folder) else { return [] }
+        return try FileManager.default.contentsOfDirectory(atPath: folder).filter { $0.hasSuffix(".jsonl") }.map {
+            name in
+            let path = folder + "/" + name
+            let facts = try FileManager.default.attributesOfItem(atPath: path)
+            return Found(
+                path: path, bytes: facts[.size] as? Int ?? 0, time: facts[.modificationDate] as? Date ?? Date(),
+                queue: Result { () throws(MessageFileError) in try MessageFileReader(path: path).next()?.queue })
+        }.sorted { $0.time > $1.time }
+    }
+
+    private func menu(of found: [Found]) -> PanelEffect {
+        guard !found.isEmpty else { return .note("no copies in \(folder); a purge can keep one") }
+        let lines = found.map { copy in
+            let age = Figures.age(.seconds(Date().timeIntervalSince(copy.time)))
+            return (
+                TextWidth.padLeft(age, 4) + TextWidth.padLeft(Figures.bytes(copy.bytes), 6) + " ",
+                URL(filePath: copy.path).lastPathComponent
+                    + ((try? copy.queue.get()).map { "  vhost \($0.vhost)" } ?? "")
+            )
+        }
+        let menu = ChoiceMenu(
+            title: "Copies: age, size and file", verb: "open", key: "U", choices: lines, cursor: 0
+        ) {
+            place, _ in
+            let next = ChoiceMenu(
+                title: lines[place].1, verb: "run", key: "U",
+                choices: [(" ", "restore to its queue"), (" ", "remove the file")], cursor: 0
+            ) { choice, state in
+                if let refusal = state.writeGuard.refusal(at: state.now) {
+                    return [.refuse("\(choice == 0 ? "restore" : "remove"): \(refusal)")]
+                }
+                return choice == 0 ? [restore(found[place])] : [.confirm(removal(of: found[place]))]
+            }
+            return [.dialog(next)]
+        }
+        return .dialog(menu)
+    }
+
+    private func restore(_ found: Found) -> PanelEffect {
+        switch found.queue {
+        case .failure(let error): .refuse("restore: \(error)")
+        case .success(nil): .refuse("restore: the copy is empty")
+        case .success(let queue?): .confirm(QueueCopy(queue: queue, path: found.path, notes: notes).restore)
+        }
+    }
+
+    private func removal(of found: Found) -> Mutation {
+        Mutation(
+            words: Mutation.Words(
+                verb: "remove", inProgress: "Removing", noun: "copy", title: URL(filePath: found.path).lastPathComponent
+            ),
+            target: ObjectID(vhost: "", name: found.path),
+            readBlastRadius: { _ in
+                BlastRadius { _ in
+                    [
+                        "Deletes \(found.path), \(Figures.bytes(found.bytes)). Its messages can then no longer be restored."
+                    ]
+                }
+            },
+            refusal: { Precondition.noRunningMove.refusal($0).map { "remove: \($0)" } },
+            perform: { _ throws(EndpointError) in
+                do { try FileManager.default.removeItem(atPath: found.path) } catch {
+                    throw .notBegun("the removal", reason: error.systemReason)
+                }
+                return .accepted
+            })
+    }
+}

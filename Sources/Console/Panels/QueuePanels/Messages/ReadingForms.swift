@@ -1,0 +1,72 @@
+import Foundation
+import WarrenMessagesModel
+
+extension Form {
+    /// Asks how to tail an exchange; the fields begin with an order's values.
+    static func tail(_ order: TailOrder, at now: Duration) -> Form {
+        let rates = "\(TailOrder.rates.lowerBound) to \(TailOrder.rates.upperBound)"
+        let fields: [Field] = [
+            .text(.routingKey, order.key).hint(
+                "Empty: all messages that reach a queue. Or a routing key; on a topic exchange a pattern, with * for "
+                    + "one word and # for any number. A temporary queue gets copies; consumers lose nothing."),
+            .suggestion(.rate, "\(order.rate)").hint("At most this many, \(rates). The others are skipped."),
+            .flag(.unroutable, order.takesUnroutable).hint(
+                "Also show messages that reach no queue. This changes routing: publishers no longer get them back."),
+        ]
+        return .leading("Tail \(order.exchange.name)", verb: "Tail", fields: fields, at: now) {
+            fields throws(Problem) in
+            try check(key: fields[.routingKey].text, field: .routingKey)
+            guard let rate = Int(fields[.rate].text), TailOrder.rates.contains(rate) else {
+                throw Problem(.rate, "the limit is a number from \(rates)")
+            }
+            let order = TailOrder(
+                exchange: order.exchange, key: fields[.routingKey].text, takesUnroutable: fields[.unroutable].isOn,
+                rate: rate)
+            return { $0.tail(order) }
+        }.overAMQP
+    }
+
+    /// Asks where to begin to read a stream.
+    package static func read(_ stream: QueueID, utcOffset: Duration, at now: Duration) -> Form {
+        let from = Field.suggestion(.start, "first").completing(.fixed(["first", "last", "next"]))
+            .hint("\(StreamStart.forms.capitalizedFirst). Reading takes nothing out of the stream.")
+        return .leading("Read the stream \(stream.name)", verb: "Read", fields: [from], at: now) {
+            fields throws(Problem) in
+            guard let start = StreamStart(fields[.start].text, utcOffset: utcOffset) else {
+                throw Problem(.start, "write \(StreamStart.forms)")
+            }
+            return { $0.read(stream, from: start) }
+        }.overAMQP
+    }
+
+    static func filterMessages(_ filter: MessageSelection, at now: Duration) -> Form {
+        let words = Field.text(.filter, filter.text).hint(MessageSelection.hint + " Empty shows all.")
+        return .leading("Filter the messages", verb: "Filter", fields: [words], at: now) { fields throws(Problem) in
+            let filter = try selection(fields[.filter].text, field: .filter)
+            return { $0.filterMessages(filter) }
+        }
+    }
+}
+
+extension StreamStart {
+    fileprivate static let forms =
+        "first, last, next, an offset (1200), an age (90s, 15m, 2h, 7d) or a local time (2026-03-14 09:30)"
+
+    /// Reads one of the ``forms``; nil for another text. A time is `utcOffset` ahead of UTC.
+    init?(_ text: String, utcOffset: Duration) {
+        let text = text.split(separator: " ").joined(separator: "T")
+        let units: [Character: Int] = ["s": 1, "m": 60, "h": 3_600, "d": 86_400]
+        if let named = ["first": StreamStart.first, "last": .last, "next": .next][text] {
+            self = named
+        } else if let offset = Int(text), offset >= 0 {
+            self = .offset(offset)
+        } else if let unit = text.last.flatMap({ units[$0] }), let count = UInt32(text.dropLast()) {
+            self = .ago(Int(count) * unit)
+        } else {
+            let whole = text + "T00:00:00Z".suffix(max(1, 20 - text.count))
+            // The parser accepts the 31st of February, so the time must come back as it was typed.
+            guard let date = try? Date(whole, strategy: .iso8601), date.formatted(.iso8601) == whole else { return nil }
+            self = .time(Int(date.timeIntervalSince1970) - Int(utcOffset.components.seconds))
+        }
+    }
+}

@@ -1,0 +1,29 @@
+package import WarrenMessagesModel
+
+/// Sending back from the list of queues. Only the messages themselves say where they go, so they are read and held first,
+/// and the confirmation then lists their destinations.
+package struct SendBack: Sendable {
+    /// The user's order, with the whole queue as its source.
+    package let order: MoveOrder
+    package var isAsked = false
+    /// The status message about the move, which is shown again once the other messages are back in their queue.
+    package var result: StatusMessage?
+}
+
+extension MessageFeed {
+    /// Asks once the messages are read, and puts back what is left after the answer.
+    mutating func settleSendBack(_ state: any PanelContext) -> [PanelEffect] {
+        guard let sendBack, isActive, hold?.isReading == false, state.dialog == nil, state[QueuesPanel.self].move == nil
+        else { return [] }
+        let order = sendBack.order.listing(log.rows.map(\.message), waiting: hold?.waiting ?? 0)
+        if !sendBack.isAsked, !order.listed.isEmpty || order.remainder > 0 {
+            self.sendBack?.isAsked = true
+            return [.confirm(.move(order, heldBy: ticket))]
+        }
+        let reason = order.selection.isEmpty ? "the queue has no ready message" : "no message passes the filter"
+        self.sendBack?.result =
+            sendBack.isAsked
+            ? state.status : StatusMessage(outcome: .warning, text: "send back \(order.from.name): \(reason)")
+        return state.stopReading()
+    }
+}

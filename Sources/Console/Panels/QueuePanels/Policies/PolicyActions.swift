@@ -1,0 +1,168 @@
+import WarrenChanges
+
+extension Action {
+    static let setPolicy = Action(
+        name: "set-policy", defaultKeys: ["c"], label: "add",
+        description: "add a policy or an operator policy",
+        group: .change, isDangerous: true, needs: [.policies, .tag(.policymaker)], footerRank: 2,
+        run: { $0.openPolicyForm(nil) })
+
+    static let editPolicy = Action(
+        name: "edit-policy", defaultKeys: ["e"], label: "edit",
+        description: "change the pattern, the priority or the settings",
+        group: .change, isDangerous: true, needsSelection: true,
+        needs: [.policies, .tag(.policymaker), .editablePolicy], footerRank: 2, naming: .target,
+        run: { state in state.act(on: state.targetPolicy) { state.openPolicyForm($0) } })
+
+    static let clearPolicy = Action(
+        name: "clear-policy", defaultKeys: [.control("d")], label: "clear",
+        description: "clear the policy; its settings end at once",
+        group: .change, isDangerous: true, needsSelection: true,
+        needs: [.policies, .tag(.policymaker), .operatorIfSelected], footerRank: 4, naming: .target,
+        run: { state in
+            if let id = state.target(as: ObjectRef.operatorPolicy) {
+                return [.confirm(.clearOperatorPolicy(id))]
+            }
+            return state.act(on: state.target(as: ObjectRef.policy)) { [.confirm(.clearPolicy($0))] }
+        })
+}
+
+extension Precondition {
+    package static let policies = Precondition.feature { endpoint in
+        endpoint.hasPolicies ? nil : "\(endpoint.productTitle) has no policies"
+    }
+
+    fileprivate static let operatorIfSelected = Precondition { state in
+        state.target(as: ObjectRef.operatorPolicy) == nil ? nil : Precondition.tag(.administrator).refusal(state)
+    }
+
+    fileprivate static let editablePolicy = Precondition { state in
+        guard let policy = state.targetPolicy else { return nil }
+        guard !policy.canBeTyped else { return operatorIfSelected.refusal(state) }
+        return "\(policy.name) contains control characters or values that the form cannot edit"
+    }
+}
+
+extension PanelContext {
+    /// The selected or open policy as it was listed.
+    fileprivate var targetPolicy: PolicyInfo? { monitor.policies.value?.first { $0.ref == list.target } }
+
+    fileprivate func openPolicyForm(_ known: PolicyInfo?) -> [PanelEffect] {
+        let vhost = known?.vhost ?? pageRequest.vhost ?? targetPolicy?.vhost ?? "/"
+        let all = monitor.policies.value ?? []
+        return [.form(.setPolicy(known, vhost: vhost, among: all, endpoint: monitor.capabilities, at: now))]
+    }
+}
+
+extension Mutation {
+    /// Sets a policy or an operator policy.
+    static func setPolicy(_ policy: PolicyInfo) -> Mutation {
+        Mutation(
+            words: Words(verb: "set", inProgress: "Setting", noun: policy.ref.noun, title: policy.title),
+            target: policy.id,
+            logged: [
+                "pattern": .string(policy.pattern), "apply_to": .string(policy.appliesTo),
+                "priority": .integer(policy.priority), "definition": .object(policy.definition),
+            ],
+            readBlastRadius: { endpoint throws(EndpointError) in try await .setting(policy, at: endpoint) },
+            asksOnSideEffects: true,
+            perform: { context throws(EndpointError) in
+                if policy.isOperator {
+                    try await context.endpoint.configuring.set([.operatorPolicy(policy)])
+                } else {
+                    try await context.endpoint.setPolicy(policy)
+                }
+                return .accepted
+            }, evidence: .policy(policy), creates: policy.ref)
+    }
+
+    static func clearPolicy(_ id: ObjectID) -> Mutation {
+        Mutation(
+            words: Words(verb: "clear", inProgress: "Clearing", noun: "policy", title: id.name),
+            target: id,
+            readBlastRadius: { endpoint throws(EndpointError) in
+                try await .clearing(policy: id, isOperator: false, at: endpoint)
+            },
+            perform: { context throws(EndpointError) in
+                try await context.endpoint.clearPolicy(vhost: id.vhost, name: id.name)
+                return .accepted
+            },
+            evidence: .targetIsGone, removes: .policy(id))
+    }
+
+    static func clearOperatorPolicy(_ id: ObjectID) -> Mutation {
+        var mutation = clear(
+            "operator policy", Setting.ID(.operatorPolicy, vhost: id.vhost, name: id.name)
+        ) { endpoint throws(EndpointError) in
+            try await .clearing(policy: id, isOperator: true, at: endpoint)
+        }
+        mutation.removes = .operatorPolicy(id)
+        return mutation
+    }
+}
+
+extension BlastRadius {
+    package static func setting(_ policy: PolicyInfo, at endpoint: any Inspecting) async throws(EndpointError)
+        -> BlastRadius
+    {
+        BlastRadius(effects: try await .read(.setPolicy(policy), at: endpoint)) { age in
+            ["Applies at once: \(policy.settings) (\(age))."]
+        }
+    }
+
+    package static func clearing(
+        policy id: ObjectID, isOperator: Bool, at endpoint: any Inspecting
+    ) async throws(EndpointError) -> BlastRadius {
+        let reading = try await PolicyReach.read(endpoint, id, isOperator: isOperator)
+        let effects = try await SideEffects.read(.clearPolicy(id, isOperator: isOperator), at: endpoint)
+        return BlastRadius(effects: effects) { reading.sentences(age: $0) }
+    }
+}
+
+extension Form {
+    /// Sets a new policy, or changes a known one.
+    static func setPolicy(
+        _ known: PolicyInfo?, vhost: String, among all: [PolicyInfo] = [], endpoint: EndpointCapabilities?,
+        at now: Duration
+    ) -> Form {
+        let targets = endpoint?.policyTargets ?? ["queues", "exchanges", "all"]
+        let others = [known?.appliesTo].compactMap { $0 }.filter { !targets.contains($0) }
+        let choosesKind = known == nil && endpoint?.user?.has(.administrator) != false
+        let kind = Field.flag(.isOperator, false).hint(
+            "limits that hold beside a queue's policy; the lower number wins")
+        return Form(
+            known.map { "Set \($0.ref.noun) \($0.name)" } ?? "Set a policy", verb: "Set",
+            warning: "It applies at once to all matching names, unless a policy of higher priority matches too.",
+            fields: [
+                .text(.name, known?.name ?? ""), .vhost(vhost),
+                .text(.pattern, known?.pattern ?? "^"),
+                .choice(.appliesTo, targets + others, known?.appliesTo),
+                .text(.priority, "\(known?.priority ?? 0)"),
+                .arguments(.definition, known?.definition ?? [:], known: .policyKeys),
+            ] + (choosesKind ? [kind] : []), at: now
+        ) { fields throws(Problem) in
+            try check(newName: fields[.name].text, field: .name, of: "policy", taken: [])
+            if fields[.vhost].text.isEmpty { throw Problem(.vhost, "a vhost is needed; the default one is \"/\"") }
+            try check(expression: fields[.pattern].text, field: .pattern)
+            guard let priority = Int(fields[.priority].text) else {
+                throw Problem(.priority, "enter a whole number; the highest priority applies")
+            }
+            let definition = try arguments(fields[.definition].text, field: .definition, known: .policyKeys)
+            if definition.isEmpty { throw Problem(.definition, "a setting is needed, such as max-length=1000") }
+            if let endpoint, !endpoint.mirrorsQueues, definition.keys.contains(where: { $0.hasPrefix("ha-") }) {
+                throw Problem(.definition, "\(endpoint.productTitle) mirrors no queues: declare quorum queues instead")
+            }
+            var policy = PolicyInfo(
+                vhost: fields[.vhost].text, name: fields[.name].text, pattern: fields[.pattern].text,
+                appliesTo: fields[.appliesTo].text, priority: priority, definition: definition)
+            policy.isOperator = known?.isOperator ?? fields[.isOperator].isOn
+            if policy.isOperator, policy.appliesTo == "exchanges" {
+                throw Problem(.appliesTo, "an operator policy applies only to queues")
+            }
+            if policy.ref != known?.ref, all.contains(where: { $0.ref == policy.ref }) {
+                throw Problem(.name, "this \(policy.ref.noun) exists; select it in the list to edit it")
+            }
+            return .setPolicy(policy)
+        }
+    }
+}

@@ -1,0 +1,53 @@
+import WarrenPattern
+
+/// Why a policy does not apply to a queue whose name it matches. Only one policy and one operator policy apply to a
+/// queue, and the broker reports no other.
+enum PolicyMiss: Hashable {
+    /// Queues of this type lack one of its settings, so none of its settings applies.
+    case unsupported(setting: String, type: QueueType)
+    /// Another policy has the same priority. RabbitMQ does not define which of them wins.
+    case tied(with: String)
+    /// Another policy has a higher priority.
+    case outranked(by: String)
+
+    /// For a policy that matches the queue. Nil if the policy applies, or the reason is unknown.
+    fileprivate init?(_ policy: PolicyInfo, _ queue: QueueInfo, among policies: [PolicyInfo]) {
+        let type = queue.type ?? .classic
+        guard !policy.holds(for: queue) else { return nil }
+        // A queue without a type is one of LavinMQ, which has other rules.
+        if queue.type != nil, let setting = policy.settings(lackedBy: type, in: .rabbitMQ4).first {
+            self = .unsupported(setting: setting, type: type)
+            return
+        }
+        guard let winner = policies.first(where: { $0.isOperator == policy.isOperator && $0.holds(for: queue) }),
+            winner.priority >= policy.priority
+        else { return nil }
+        self = winner.priority == policy.priority ? .tied(with: winner.name) : .outranked(by: winner.name)
+    }
+
+    /// Whether the author of the policy has probably not meant it.
+    var isSurprising: Bool { if case .outranked = self { false } else { true } }
+
+    var words: String {
+        switch self {
+        case .unsupported(let setting, let type): "none of it applies: a \(type) queue has no \(setting)"
+        case .tied(let other): "\(other) has the same priority and won by chance"
+        case .outranked(let other): "\(other) has a higher priority"
+        }
+    }
+}
+
+extension PolicyInfo {
+    /// The queues that the policy matches and does not apply to, by name; none for a pattern that cannot be read here.
+    func misses(
+        in queues: [QueueInfo], among policies: [PolicyInfo], budget: inout Pattern.Budget
+    ) throws(Pattern.LimitReached) -> [(queue: QueueID, why: PolicyMiss)] {
+        guard let pattern = try? Pattern(pattern) else { return [] }
+        var misses: [(queue: QueueID, why: PolicyMiss)] = []
+        for queue in queues where queue.vhost === vhost && targets(queue.type ?? .classic) {
+            guard try pattern.matches(queue.name, budget: &budget) else { continue }
+            if let why = PolicyMiss(self, queue, among: policies) { misses.append((queue.id, why)) }
+        }
+        return misses.sorted { $0.queue < $1.queue }
+    }
+}

@@ -1,0 +1,44 @@
+/// The effect of a policy that is to be cleared, as it was read for the confirmation.
+struct PolicyReach: Hashable, Sendable {
+    let policy: PolicyInfo
+    /// The names of the queues to which it applies, of those that were read.
+    let queues: [String]
+    /// How many queues were read, and how many there are in its vhost.
+    let read: Int
+    let total: Int
+
+    /// Reads it. Throws `EndpointError.notFound` if it no longer exists.
+    static func read(
+        _ endpoint: any Inspecting, _ id: ObjectID, isOperator: Bool = false
+    ) async throws(EndpointError) -> PolicyReach {
+        let policies =
+            isOperator
+            ? try await endpoint.operatorPolicies(vhost: id.vhost) : try await endpoint.policies(vhost: id.vhost)
+        guard let policy = policies.first(where: { $0.name === id.name }) else {
+            throw .notFound("policy '\(id.name)' in vhost '\(id.vhost)'")
+        }
+        let page = try await endpoint.queues(
+            QueuePageRequest(pageSize: EndpointCapabilities.largestPage, vhost: id.vhost))
+        return PolicyReach(
+            policy: policy, queues: page.items.filter(policy.holds).map(\.name).sorted(), read: page.items.count,
+            total: page.filteredCount)
+    }
+
+    /// Maximum number of names in a sentence; the others are counted.
+    private static let namesShown = 5
+
+    /// What clearing the policy does, in whole sentences.
+    func sentences(age: String) -> [String] {
+        let names = queues.prefix(Self.namesShown).joined(separator: ", ")
+        let more = queues.count > Self.namesShown ? " and \((queues.count - Self.namesShown).grouped) more" : ""
+        let of = read < total ? "\(read.grouped) read, of \(total.grouped)" : "\(total.grouped)"
+        let count = queues.count.counting("queue")
+        let counted =
+            queues.isEmpty
+            ? "It applies to no queue (of \(of); \(age))."
+            : "It applies to \(count) (of \(of); \(age)): \(names)\(more)."
+        var sentences = [counted, "These settings end at once: \(policy.settings)."]
+        if !queues.isEmpty { sentences.append("If another policy matches, that one applies instead.") }
+        return sentences
+    }
+}

@@ -1,0 +1,124 @@
+import WarrenPattern
+
+/// A policy with the queues to which it applies.
+struct ListedPolicy: Sendable {
+    package let info: PolicyInfo
+    let queueCount: Int?
+    /// Whether it loses on a queue that it matches.
+    let isMarked: Bool
+}
+
+/// Policies as rows of a list.
+enum PolicyRows {
+    static let columns: [Column<ListedPolicy>] = [
+        .field("name", "the policy's full name", text: \.info.name).searched,
+        .field("vhost", "the vhost it is in", text: \.info.vhost),
+        .name("POLICY", 16, "the policy's name", \.info.title),
+        .text("PATTERN", 20, 0, "the regular expression for names", \.info.pattern)
+            .field("pattern", "the full pattern for names"),
+        .text("APPLIES TO", 10, 3, "queues, exchanges or all", \.info.appliesTo).field("apply-to"),
+        .count("PRIO", 5, 2, "if several policies match a name, only the highest priority applies", \.info.priority)
+            .field("priority", "if several policies match, the highest applies"),
+        .count(
+            "QUEUES", 6, 1, "the number of queues to which it applies; ! if it loses on others that it matches",
+            \.queueCount
+        )
+        .written { Figures.count($0.queueCount) + ($0.isMarked ? "!" : "") }
+        .styled(.dim) { $0.queueCount == 0 }.styled(.warning, if: \.isMarked),
+        .text("DEFINITION", 40, 4, "its settings", \.info.settings).styled(.dim),
+    ]
+
+    /// Above this product of policies and queues, only the detail of a policy matches its pattern against all names.
+    private static let maxMatches = 20_000
+
+    static func rows(_ policies: [PolicyInfo], _ monitor: MonitorState) -> [Row<ListedPolicy>] {
+        let (all, queues) = (monitor.policies.value ?? [], monitor.everyQueue.value)
+        let matched = queues.flatMap { $0.items.count * all.count <= maxMatches ? $0.items : nil } ?? []
+        var budget = Pattern.Budget()
+        return policies.map { policy in
+            var surprise: String?
+            do throws(Pattern.LimitReached) {
+                let miss = try policy.misses(in: matched, among: all, budget: &budget).first(where: \.why.isSurprising)
+                surprise = miss.map { "matches \($0.queue.name), but \($0.why.words)" }
+            } catch {
+                surprise = error.description
+            }
+            let words = surprise ?? "\(policy.settings); it applies to \(policy.scope(queues))"
+            return Row(
+                policy.ref, ListedPolicy(info: policy, queueCount: policy.count(in: queues), isMarked: surprise != nil),
+                showsVhost: monitor.showsVhost, words: "\(policy.title): \(words).",
+                role: surprise == nil ? .dim : .warning)
+        }
+    }
+}
+
+extension PolicyInfo {
+    /// Identifies the policy: an operator policy may have the same name as another one.
+    package var ref: ObjectRef { isOperator ? .operatorPolicy(id) : .policy(id) }
+
+    /// Its name, marked if it is an operator policy.
+    package var title: String { isOperator ? "\(name) (operator)" : name }
+
+    /// Its settings in the order of their names.
+    package var settings: String {
+        definition.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }.joined(separator: " ")
+    }
+
+    /// Whether the form can hold it: its texts and settings stay the same.
+    var canBeTyped: Bool {
+        let text = Form.text(of: definition)
+        return [vhost, name, pattern, text].allSatisfy(Form.Field.holds)
+            && (try? Form.arguments(text, field: .definition, known: .policyKeys)) == definition
+    }
+
+    /// Whether it applies to a queue.
+    package func holds(for queue: QueueInfo) -> Bool {
+        queue.vhost === vhost && (isOperator ? queue.operatorPolicy : queue.policy) === name
+    }
+
+    /// The number of queues to which it applies. Nil if that is unknown: there are too many queues, or the broker's
+    /// list does not name operator policies (RabbitMQ before 4.3, whose list has no effective definition either).
+    package func count(in queues: Page<QueueInfo>?) -> Int? {
+        guard let queues, queues.isWhole else { return nil }
+        if isOperator, !queues.items.isEmpty, queues.items.allSatisfy({ $0.effectivePolicyDefinition == nil }) {
+            return nil
+        }
+        return queues.items.count(where: holds)
+    }
+
+    /// The number of queues to which it applies, as text.
+    package func scope(_ queues: Page<QueueInfo>?) -> String {
+        guard let queues else { return "… (the queues are being counted)" }
+        let total = queues.totalCount.grouped
+        guard let count = count(in: queues) else { return "an unknown number of the \(total) queues" }
+        return "\(count.grouped) of \(total) queues"
+    }
+}
+
+extension ObjectDetail {
+    /// A policy with the queues to which it applies, and those that it only matches.
+    init(_ policy: PolicyInfo, _ queues: Page<QueueInfo>?, among policies: [PolicyInfo]) {
+        self.init()
+        add("vhost", policy.vhost)
+        add("pattern", policy.pattern)
+        add("applies to", policy.appliesTo)
+        add("priority", "\(policy.priority)")
+        add(arguments: policy.definition, "DEFINITION")
+        head("APPLIES TO \(policy.scope(queues))")
+        guard policy.count(in: queues) != nil else { return }
+        for queue in (queues?.items ?? []).filter(policy.holds).sorted(by: { $0.name < $1.name }) {
+            lines.append(.row(queue.name, .text, Link(opens: .queue(queue.id))))
+        }
+        var budget = Pattern.Budget()
+        do throws(Pattern.LimitReached) {
+            let misses = try policy.misses(in: queues?.items ?? [], among: policies, budget: &budget)
+            if !misses.isEmpty { head("MATCHES, BUT DOES NOT APPLY") }
+            for (queue, why) in misses {
+                let role: ThemeRole = why.isSurprising ? .warning : .dim
+                lines.append(.row("\(queue.name): \(why.words)", role, Link(opens: .queue(queue))))
+            }
+        } catch {
+            lines.append(.row("! \(error)", .warning, nil))
+        }
+    }
+}

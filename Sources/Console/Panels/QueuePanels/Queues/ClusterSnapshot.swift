@@ -1,0 +1,145 @@
+/// A cluster as it was read for the confirmation of a fault or of rebalancing leaders.
+package struct ClusterSnapshot: Hashable, Sendable {
+    /// Maximum number of queues read: a page of the largest size.
+    static let queueLimit = EndpointCapabilities.largestPage
+
+    package var queues: [QueueInfo]
+    /// The number of all queues.
+    var queueCount: Int
+    package var nodes: [ClusterNode]
+    package var links: [FaultState.Link] = []
+
+    /// Reads nodes, queues and injected faults. Throws the endpoint's error, or `notFound` if a node of the fault does
+    /// not exist.
+    package static func read(
+        _ endpoint: any Inspecting, for fault: Fault? = nil
+    ) async throws(EndpointError) -> ClusterSnapshot {
+        var faults: FaultState?
+        // A remote endpoint can request faults, but only the capabilities tell whether its broker supports them.
+        if try await endpoint.capabilities().injectsFaults {
+            faults = try await (endpoint as? any FaultInjecting)?.faults()
+        }
+        var nodes = faults?.nodes.map { ClusterNode(name: $0.name, state: $0.state) } ?? []
+        var page = Page<QueueInfo>(whole: [])
+        do throws(EndpointError) {
+            if faults == nil { nodes = try await endpoint.nodes().map { ClusterNode(name: $0.name, state: $0.state) } }
+            page = try await endpoint.queues(QueuePageRequest(pageSize: queueLimit))
+        } catch {
+            // A cluster in which no node serves may list nothing, and its nodes must still be restarted.
+            guard faults != nil, !nodes.contains(where: \.isServing) else { throw error }
+        }
+        let reading = ClusterSnapshot(
+            queues: page.items, queueCount: page.totalCount, nodes: nodes, links: faults?.links ?? [])
+        for name in fault?.nodes ?? [] where !reading.nodes.contains(where: { $0.name == name }) {
+            throw .notFound("node '\(name)'")
+        }
+        return reading
+    }
+
+    /// Reads it before the leaders are spread. Throws if the broker would move mirrored classic queues too: RabbitMQ 3
+    /// moves such a queue by deleting every copy but the one on the new node, and that copy may lack messages
+    /// (`rabbit_mirror_queue_misc:transfer_leadership`).
+    static func readLeaders(_ endpoint: any Inspecting) async throws(EndpointError) -> ClusterSnapshot {
+        let broker = try await endpoint.capabilities()
+        if broker.product == .rabbitMQ, broker.mirrorsQueues {
+            let policies = try await endpoint.policies(vhost: nil) + endpoint.operatorPolicies(vhost: nil)
+            if policies.contains(where: { $0.definition["ha-mode"] != nil }) {
+                throw .notBegun(
+                    "spreading the leaders",
+                    reason: "\(broker.productTitle) would move mirrored queues too and may lose their messages; "
+                        + "run rabbitmq-queues rebalance quorum")
+            }
+        }
+        return try await read(endpoint)
+    }
+
+    /// What a fault would do, in whole sentences.
+    package func sentences(for fault: Fault, age: String) -> [String] {
+        let impact = FaultImpact(of: fault, queues: queues, nodes: nodes, links: links)
+        var sentences: [String] = []
+        if impact.stopsCluster {
+            sentences.append("The cluster loses its majority: all replicated queues stop until a node is back.")
+        }
+        func add(_ queues: [QueueID], _ one: String, _ many: String) {
+            if !queues.isEmpty { sentences.append(Self.list(queues) + " " + (queues.count == 1 ? one : many)) }
+        }
+        add(
+            impact.losesMajority, "loses its majority and stops; confirmed messages are kept.",
+            "lose their majority and stop; confirmed messages are kept.")
+        add(
+            impact.losesLeader, "loses its leader; another member takes over.",
+            "lose their leaders; other members take over.")
+        add(
+            impact.unavailable, "has no replica and is unavailable until the node is back.",
+            "have no replicas and are unavailable until the node is back.")
+        if case .node(_, let kind) = fault, [.crash, .powerLoss, .restart].contains(kind) {
+            add(
+                impact.transient, "is not durable, and is lost with its messages.",
+                "are not durable, and are lost with their messages.")
+        }
+        if impact.isHarmless {
+            sentences.append(fault.isRepair ? fault.repairSentence : "No queue stops and none loses its leader.")
+        }
+        if case .node(_, .powerLoss) = fault {
+            sentences.append("Data that was not synced to disk is lost. Confirmed messages were synced.")
+        }
+        if case .link(_, _, .cut) = fault {
+            sentences.append("Clients of either node may not reach the queues that the other one leads.")
+        }
+        if case .link(_, _, .slow) = fault {
+            sentences.append("Confirms that need both nodes take \(LinkFault.slowMilliseconds) ms longer each way.")
+        }
+        sentences.append(readSentence(age))
+        return sentences
+    }
+
+    /// How many quorum queues each node leads, and what rebalancing the leaders does.
+    func leaderSentences(age: String) -> [String] {
+        let leaders = queues.filter { $0.type == .quorum }.compactMap(\.leader)
+        let counts = nodes.filter(\.isServing).map { node in "\(node.name) \(leaders.count { $0 == node.name })" }
+        return [
+            "Leaders of quorum queues: " + counts.joined(separator: ", ") + ".",
+            "Leaders move until all nodes lead equally many. A queue's confirms pause while its"
+                + " leader moves. Nothing is lost.", readSentence(age),
+        ]
+    }
+
+    private func readSentence(_ age: String) -> String {
+        let scope =
+            queues.count < queueCount
+            ? " covers \(queues.count.grouped) of \(queueCount.grouped) queues and" : ""
+        return "This data\(scope) is \(age)."
+    }
+
+    package static func list(_ queues: [QueueID]) -> String {
+        let names = queues.prefix(3).map(\.name).joined(separator: ", ")
+        return queues.count > 3 ? "\(names) and \((queues.count - 3).grouped) more" : names
+    }
+}
+
+extension Fault {
+    /// The nodes it is about.
+    package var nodes: [String] {
+        switch self {
+        case .node(let name, _): [name]
+        case .link(let one, let other, _): [one, other]
+        }
+    }
+
+    /// Whether it repairs something instead of breaking it.
+    package var isRepair: Bool {
+        switch self {
+        case .node(_, .resume), .node(_, .heal), .node(_, .restart), .link(_, _, .heal): true
+        default: false
+        }
+    }
+
+    /// The effect of the repair, as a sentence.
+    fileprivate var repairSentence: String {
+        switch self {
+        case .node(_, .restart): "The node starts, catches up with the others, and then accepts clients."
+        case .node(_, .resume): "The node continues and catches up with the others."
+        default: "The links work again at full speed, and the followers catch up."
+        }
+    }
+}

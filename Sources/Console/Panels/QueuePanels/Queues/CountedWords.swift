@@ -1,0 +1,71 @@
+import WarrenPattern
+
+/// What the list says about its figures when it is made from the counts of all queues.
+extension CountedQueues {
+    /// From this width on, the border of the list has room for reasons.
+    private static let wide = 140
+
+    /// The nodes that give no metrics, and the age of the figures on the screen. The header has the age of the counts.
+    package func summary(_ state: any PanelContext) -> [(String, ThemeRole)] {
+        var parts: [(String, ThemeRole)] = []
+        if let first = counts.missing.first {
+            let more = counts.missing.count > 1 ? " +\(counts.missing.count - 1)" : ""
+            let room = state.panelSize.columns >= Self.wide ? 60 : 0
+            parts.append((state.nodeNames.fit("no metrics: \(first.node)\(more)", room), .warning))
+        }
+        let times = state.queuesOnScreen.compactMap { readAt[$0] }
+        guard let age = times.min().map({ max(.zero, state.viewedAt - $0) }) else { return parts }
+        let isOld = age > max(state.monitor.interval, PollingLimits.minRemoteListInterval) * 3
+        let role: ThemeRole = isOld ? .warning : .dim
+        switch counts.source {
+        case .prometheus: parts.append(("rates \(Figures.age(age)) old", role))
+        case .management:
+            parts.append(("rows \(Figures.age(age)) old", role))
+            if state.panelSize.columns >= 100 { parts.append(("no Prometheus", .dim)) }
+        }
+        return parts
+    }
+
+    /// Why Prometheus does not give all counts, and what follows from that; nil if it does.
+    var shortfall: String? {
+        if case .management(let reason) = counts.source {
+            return "The order is refreshed seldom without Prometheus (\(reason))."
+        }
+        return counts.missing.first?.sentence
+    }
+
+    /// The totals of all queues that pass the filter.
+    package var totals: String { "ready \(Figures.count(ready))  unacked \(Figures.count(unacknowledged))" }
+}
+
+extension QueueCounts.Missing {
+    /// One sentence for a person.
+    var sentence: String {
+        "\(node) gives no metrics (\(reason)). Its queues are counted every "
+            + "\(Figures.age(QueueCounts.missingNodesInterval))."
+    }
+}
+
+extension MonitorState {
+    /// Whether only the counts of a listed queue are known.
+    package func hasOnlyCounts(of id: QueueID) -> Bool { counted.map { $0.readAt[id] == nil } ?? false }
+
+    /// Whether the list has all queues with all their figures.
+    var hasAllQueues: Bool { queues.value.map { counted == nil && $0.itemCount >= $0.totalCount } ?? false }
+
+    /// Whether the lists are the same as in the previous state, with all that the rows of the queues are made of.
+    package func hasSameLists(as old: MonitorState) -> Bool {
+        history.queueUpdates == old.history.queueUpdates && queues.sampledAt == old.queues.sampledAt
+            && listedQueues == old.listedQueues && queues.value == old.queues.value
+            && queue.value?.id == old.queue.value?.id
+            && queue.value?.consumerDetails == old.queue.value?.consumerDetails
+            && exchanges == old.exchanges && channels == old.channels
+            && problems.revision == old.problems.revision && self[.wiring].value == old[.wiring].value
+    }
+
+    /// When the oldest counts in the list of queues were read.
+    var queuesCountedAt: Duration? {
+        let isMixed = counted?.counts.missing.isEmpty == false
+        return queues.sampledAt.map { isMixed ? $0 - QueueCounts.missingNodesInterval : $0 }
+    }
+}

@@ -1,0 +1,51 @@
+/// The consumers of a queue that are links of AMQP 1.0 clients. They have credit instead of a prefetch, and no channel.
+enum LinkConsumers {
+    /// The table of the other consumers, if there are any, and then a table of the links.
+    static func lines(
+        _ consumers: [ConsumerInfo], _ links: QueueLinks?, others: ([ConsumerInfo]) -> [ObjectDetail.Line]
+    ) -> [ObjectDetail.Line] {
+        let count = consumers.count(where: \.isLink)
+        guard count > 0 else { return others(consumers) }
+        var lines = count == consumers.count ? [] : others(consumers.filter { !$0.isLink }) + [.empty]
+        lines.append(.row(cells("AMQP 1.0 LINK", "CREDIT", "COUNT", "USER", "CLIENT"), .dim, nil))
+        lines += (links?.found ?? []).map(line)
+        let missing = count - (links?.found.count ?? 0)
+        if missing > 0 {
+            lines.append(.row("\(missing.counting("link")): \(whyUnknown(links))", .dim, nil))
+        }
+        return lines
+    }
+
+    /// What to request of the open queue: with its links, if it has any and the broker lists them.
+    static func request(_ target: DetailTarget, _ id: QueueID, _ monitor: MonitorState) -> DetailTarget {
+        guard let queue = monitor.queue.value, queue.id == id, monitor.capabilities?.listsSessions == true,
+            queue.consumerDetails?.contains(where: \.isLink) == true
+        else { return target }
+        return .withLinks(target, of: id)
+    }
+
+    private static func line(_ found: QueueLinks.Found) -> ObjectDetail.Line {
+        let (link, connection) = (found.link, found.connection)
+        return .row(
+            cells(
+                link.name ?? Figures.notProvided, Figures.count(link.credit), Figures.count(link.deliveryCount),
+                connection.user ?? Figures.notProvided, connection.title)
+                + (link.hasTimedOut == true ? " timed out" : ""),
+            link.hasTimedOut == true ? .warning : .text, ObjectDetail.Link(opens: .connection(connection.name)))
+    }
+
+    private static func whyUnknown(_ links: QueueLinks?) -> String {
+        guard let links else { return "client not loaded; RabbitMQ names it since 4.1" }
+        if let error = links.error { return error.message }
+        return links.isPartial
+            ? "client not among the first \(QueueLinks.maxConnections) AMQP 1.0 connections"
+            : "client is new, or hidden from this user"
+    }
+
+    private static func cells(
+        _ name: String, _ credit: String, _ count: String, _ user: String, _ client: String
+    ) -> String {
+        let figures = TextWidth.padLeft(credit, 6) + TextWidth.padLeft(count, 6)
+        return "\(name.cell(22)) \(figures) \(user.cell(10)) \(client)"
+    }
+}

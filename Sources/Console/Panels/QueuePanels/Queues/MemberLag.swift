@@ -1,0 +1,36 @@
+/// A member of a quorum queue that does not keep up with the leader.
+struct MemberLag: Hashable, Sendable {
+    /// The broker asks the members one after another, so under load their logs always differ a little.
+    static let leastEntries = 1_000
+
+    let node: String
+    /// How many committed entries it has not written; nil if it does not report its log.
+    let entries: Int?
+
+    /// The members that lag, those without a report first.
+    static func all(_ replicas: [ReplicaStatus]) -> [MemberLag] {
+        guard let commit = replicas.first(where: { $0.state == "leader" })?.commitIndex else { return [] }
+        return replicas.compactMap { replica in
+            guard replica.isUp, let written = replica.lastWritten else {
+                return MemberLag(node: replica.node, entries: nil)
+            }
+            let entries = max(0, commit) - max(0, written)
+            return entries >= leastEntries ? MemberLag(node: replica.node, entries: entries) : nil
+        }.sorted { $0.entries ?? .max > $1.entries ?? .max }
+    }
+
+    /// "rabbit@mq-2 is 52,000 log entries behind".
+    var words: String {
+        entries.map { "\(node) is \($0.grouped) log entries behind" } ?? "\(node) does not answer"
+    }
+
+    /// What it means that some of a number of members lag.
+    static func sentence(_ lags: [MemberLag], members: Int) -> String {
+        let spare = members - lags.count - (members / 2 + 1)
+        let outlook =
+            spare < 0
+            ? "Confirms wait until a majority has caught up."
+            : spare == 0 ? "If one more member fails, confirms stop." : "A majority keeps up."
+        return "Member \(lags.map(\.words).joined(separator: ", ")). \(outlook)"
+    }
+}

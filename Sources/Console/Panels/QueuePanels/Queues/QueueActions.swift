@@ -1,0 +1,185 @@
+import WarrenChanges
+import WarrenMessagesModel
+
+/// Declaring, purging and deleting queues.
+extension Action {
+    package static let declareQueue = Action(
+        name: "declare", defaultKeys: ["c"], label: "declare",
+        description: "declare a queue",
+        group: .change, isDangerous: true, footerRank: 2,
+        run: { state in
+            let vhost = state.pageRequest.vhost ?? state.queues.selection?.id.vhost ?? "/"
+            return [
+                .form(
+                    .declareQueue(
+                        vhost: vhost, among: state.monitor.vhosts.value ?? [], endpoint: state.monitor.capabilities,
+                        at: state.now))
+            ]
+        })
+
+    private static let purgeChecks: [QueueCheck] = [
+        .addressable, .notExclusive, .reachable,
+        .noStream("streams cannot be purged; they drop messages by age and size"),
+    ]
+
+    package static let purgeQueue = Action(
+        name: "purge", defaultKeys: ["p"], label: "purge",
+        description: "remove the queue's ready messages",
+        group: .change, isDangerous: true, needsSelection: true, needs: purgeChecks.map(\.need), footerRank: 3,
+        naming: .target,
+        run: { $0.askToChangeQueues(.purge, purgeChecks) })
+
+    private static let deleteChecks: [QueueCheck] = [.addressable, .notExclusive, .notProtected, .hasMajority]
+
+    package static let deleteQueue = Action(
+        name: "delete", defaultKeys: [.control("d")], label: "delete",
+        description: "delete the queue with its messages",
+        group: .change, isDangerous: true, needsSelection: true, needs: deleteChecks.map(\.need), footerRank: 4,
+        naming: .target,
+        run: { $0.askToChangeQueues(.delete, deleteChecks) })
+
+}
+
+/// What `p` and ctrl-d do to a queue.
+private enum QueueChange: String {
+    case purge, delete
+
+    /// The change with the switch "keep a copy", if `copy` is given.
+    func mutation(_ id: QueueID, offering copy: QueueCopy? = nil) -> Mutation {
+        self == .purge ? .purgeQueue(id, copy: copy) : .deleteQueue(id, ifEmpty: false, ifUnused: false, copy: copy)
+    }
+
+    func mutation(keeping copy: QueueCopy) -> Mutation {
+        self == .purge ? copy.purge(inPlaceOf: mutation(copy.queue)) : copy.delete(inPlaceOf: mutation(copy.queue))
+    }
+
+    func effects(on ids: [QueueID], at endpoint: any Inspecting) async throws(EndpointError) -> SideEffects {
+        self == .purge ? SideEffects.empty : try await .read(.deleteQueues(ids), at: endpoint)
+    }
+}
+
+extension PanelContext {
+    /// Asks before a change of the marked queues, or else of the selected one.
+    fileprivate func askToChangeQueues(_ change: QueueChange, _ checks: [QueueCheck]) -> [PanelEffect] {
+        guard actsOnMarks else {
+            return act(on: targetQueue) {
+                [.confirm(change.mutation($0, offering: knownQueue?.isStream == true ? nil : copy(of: $0)))]
+            }
+        }
+        return [.confirmAll(bulkQuestion(change, checks))]
+    }
+
+    /// The question before purging or deleting the marked queues. Queues that cannot be changed are left out, and the question
+    /// names them.
+    private func bulkQuestion(_ change: QueueChange, _ checks: [QueueCheck]) -> BulkDialog {
+        func refusal(_ queue: QueueInfo) -> String? { checks.compactMap { $0.refusal(queue, self) }.first }
+        let all = markedRows.compactMap(\.queue)
+        let marked = all.filter { refusal($0) == nil }
+        let leftOut = all.first { refusal($0) != nil }
+        let ready = marked.reduce(0) { $0.addingReportingOverflow($1.messagesReady ?? 0).partialValue }
+        let unacked = marked.reduce(0) { $0.addingReportingOverflow($1.messagesUnacknowledged ?? 0).partialValue }
+        let unknown = marked.count { both($0.messagesReady, $0.messagesUnacknowledged) == nil }
+        func figure(_ count: Int) -> String { (unknown > 0 ? "at least " : "") + count.grouped }
+        func words(_ count: Int) -> String { count.counting("queue") }
+        let count = words(marked.count)
+        let loss =
+            change == .purge
+            ? "Deletes \(figure(ready)) ready; \(figure(unacked)) unacked stay"
+            : "Deletes them with \(figure(ready)) ready and \(figure(unacked)) unacked"
+        let held = marked.reduce(0) { $0 &+ $1.heldBack }
+        var others = BlastRadius.sentences(heldBack: held, isPurge: change == .purge)
+        if let leftOut, let reason = refusal(leftOut) {
+            let rest = all.count - marked.count - 1
+            let more = rest > 0 ? ", and \(rest.grouped) more" : ""
+            others.append("Left out: \(leftOut.name) (\(reason))\(more).")
+        }
+        // On a broker with many queues, a row may have only its counts: it may be a stream, or hold messages back.
+        let unchecked = marked.count { monitor.hasOnlyCounts(of: $0.id) }
+        let isMuch = ready &+ unacked &+ held > BlastRadius.typedNameLimit
+        let typingReason: String? =
+            unknown > 0
+            ? "No message count for \(words(unknown))"
+            : isMuch ? "Many messages" : unchecked > 0 ? "\(words(unchecked)) not checked yet" : nil
+        let ids = marked.map(\.id)
+        var plain = BulkDialog.Variant(mutations: ids.map { change.mutation($0) }, typingReason: typingReason) {
+            [others] age in ["\(loss) (as listed \(age) ago)."] + others
+        }
+        if change == .delete {
+            plain.read = { endpoint throws(EndpointError) in
+                BlastRadius(effects: try await change.effects(on: ids, at: endpoint)) { _ in [] }
+            }
+        }
+        let verb = change.rawValue.capitalizedFirst
+        var question = BulkDialog(
+            "\(verb) \(count)?", button: verb, plain,
+            keepingCopies: keepingCopies(change, marked, leftOut: Array(others.suffix(leftOut == nil ? 0 : 1))),
+            listedAt: monitor.queuesCountedAt, at: now)
+        question.objects = marked.map { queue in
+            "\(queue.name) in vhost \(queue.vhost): \(queue.messagesReady.map(\.grouped) ?? "an unknown number") ready"
+        }
+        return question
+    }
+
+    /// The same changes with a copy of each queue; nil if copies are not allowed, or if a stream is among the queues.
+    private func keepingCopies(_ change: QueueChange, _ queues: [QueueInfo], leftOut: [String]) -> BulkDialog.Variant? {
+        let copies = queues.compactMap { $0.isStream ? nil : copy(of: $0.id) }
+        guard copies.count == queues.count, let directory = copies.first?.directory else { return nil }
+        var sentences = [
+            "The ready messages go to one copy for each queue, in \(directory). \(keyName(of: .copies)) lists and restores them.",
+            change == .purge
+                ? "A message leaves its queue only once it is on the disk. Unacked messages stay."
+                : "A queue is deleted only if it is then empty, unacked included, and has no consumer.",
+        ]
+        if change == .delete, queues.contains(where: { $0.type == .quorum }) {
+            sentences.append("A message that is published to a quorum queue in the last moment is lost.")
+        }
+        let ids = queues.map(\.id)
+        return BulkDialog.Variant(
+            mutations: copies.map(change.mutation(keeping:)),
+            read: { endpoint throws(EndpointError) in
+                BlastRadius(
+                    effects: try await change.effects(on: ids, at: endpoint),
+                    warnings: try await OtherProtocol.warnings(saving: ids, at: endpoint)
+                ) { _ in [] }
+            }, words: { [sentences] _ in sentences + leftOut })
+    }
+}
+
+extension Form {
+    /// Declares a queue. The form refuses only what RabbitMQ would refuse.
+    package static func declareQueue(
+        vhost: String, among vhosts: [VhostInfo] = [], endpoint: EndpointCapabilities?, at now: Duration
+    ) -> Form {
+        // Most clients declare classic queues without a type, and most brokers refuse that if the queue was declared
+        // with one (406). RabbitMQ adds the vhost's default type to such declarations, so there the type must be named.
+        // In RabbitMQ 4 every vhost has one, also if the broker does not say so.
+        let isRabbitMQ4 = endpoint?.product == .rabbitMQ && endpoint?.isAtLeast(4, 0) == true
+        let withDefaultType = vhosts.filter { $0.defaultQueueType != nil }.map(\.name)
+        return Form(
+            "Declare a queue", verb: "Declare",
+            fields: [
+                .text(.name), .vhost(vhost),
+                .choice(.type, endpoint?.queueTypes ?? [QueueType.classic]).following { fields in
+                    vhosts.first { $0.name === fields[.vhost].text }?.defaultQueueType
+                },
+                .flag(.durable, true),
+                .flag(.autoDelete, false), .arguments(.arguments, known: .queueArguments),
+            ], at: now
+        ) { fields throws(Problem) in
+            try check(name: fields[.name].text, field: .name, what: "a queue")
+            if fields[.vhost].text.isEmpty { throw Problem(.vhost, "a vhost is needed; the default one is \"/\"") }
+            let type = QueueType(rawValue: fields[.type].text)
+            if type != .classic, !fields[.durable].isOn { throw Problem(.durable, "a \(type) queue is always durable") }
+            if type != .classic, fields[.autoDelete].isOn {
+                throw Problem(.autoDelete, "a \(type) queue cannot be auto-delete")
+            }
+            let namesClassic = isRabbitMQ4 || withDefaultType.contains(name: fields[.vhost].text)
+            return .declareQueue(
+                QueueID(vhost: fields[.vhost].text, name: fields[.name].text),
+                QueueSettings(
+                    durable: fields[.durable].isOn, autoDelete: fields[.autoDelete].isOn,
+                    type: type == .classic && !namesClassic ? nil : type,
+                    arguments: try arguments(fields[.arguments].text, field: .arguments, known: .queueArguments)))
+        }
+    }
+}

@@ -1,0 +1,53 @@
+/// A condition that a queue must meet for an action.
+struct QueueCheck: Sendable {
+    /// Why a queue does not meet it; nil if it does.
+    let refusal: @Sendable (QueueInfo, any PanelContext) -> String?
+
+    /// The condition for the marked queues, or else for the selected one. One marked queue that meets it is enough: the
+    /// others are left out.
+    var need: Precondition {
+        Precondition { state in
+            let queues = state.actsOnMarks ? state.markedRows.compactMap(\.queue) : state.knownQueue.map { [$0] } ?? []
+            let reasons = queues.map { refusal($0, state) }
+            return reasons.contains(nil) ? nil : reasons.first ?? nil
+        }
+    }
+
+    static let notExclusive = QueueCheck { queue, _ in
+        queue.exclusive == true ? "the queue is exclusive to the connection that declared it" : nil
+    }
+
+    /// For actions over the management API. The embedded broker is asked without URLs.
+    static let addressable = QueueCheck { queue, state in
+        state.isEmbedded ? nil : queue.vhost.urlProblem ?? queue.name.urlProblem ?? queue.name.amqpProblem
+    }
+
+    static let notProtected = QueueCheck { queue, _ in queue.protection }
+
+    /// The queue's own figures may be older than the list of nodes, and the other way round. A drained node has
+    /// stopped its members.
+    static let hasMajority = QueueCheck { queue, state in
+        let down = (state.monitor.nodes.value ?? []).filter { $0.running == false || $0.beingDrained == true }.map(
+            \.name)
+        let members = Set(queue.members ?? [])
+        let isMinority = !members.isEmpty && members.subtracting(down).count <= members.count / 2
+        return isMinority || queue.state == "minority" ? "the queue is unavailable: most of its members are down" : nil
+    }
+
+    static let reachable = QueueCheck { queue, state in
+        if let refusal = hasMajority.refusal(queue, state) { return refusal }
+        if queue.isDown { return "the queue is \(queue.state ?? "down")" }
+        let node = state.monitor.nodes.value?.first { $0.name == queue.node }
+        return node?.running == false ? "its node \(queue.node ?? "") is down" : nil
+    }
+
+    /// `reason` tells why the action does not work on a stream.
+    static func noStream(_ reason: String) -> QueueCheck { QueueCheck { queue, _ in queue.isStream ? reason : nil } }
+}
+
+extension QueueInfo {
+    /// Why the broker would refuse to delete it; nil if it would not.
+    package var protection: String? {
+        self.isProtected == true ? "the queue is protected: a plugin of the broker owns it" : nil
+    }
+}

@@ -1,0 +1,133 @@
+/// Draws one queue: what it is, its charts, its consumers, its arguments.
+enum QueueDetailView {
+    /// The boxes of the view, from the top.
+    private struct Layout {
+        let summary: Rect
+        let charts: Rect
+        let panes: Rect
+        /// Nil if the parts share one box.
+        let grid: PaneGrid?
+        let words: RowDescription
+
+        init(_ row: QueueRow, _ state: any PanelContext) {
+            let whole = Rect(state.panelSize)
+            words =
+                state.problem.map { RowDescription(text: $0, role: .critical) } ?? state.targetWords
+                ?? RowDescription(row)
+            // A narrow box keeps two lines for the sentence, so that the boxes stand still when the sentence changes.
+            let sentence = max(whole.columns < 120 ? 2 : 1, words.lines(width: whole.columns - 4, limit: 2).count)
+            summary = whole.top(whole.rows >= 14 ? 4 + sentence : whole.rows >= 9 ? 5 : 3)
+            let rest = whole.below(summary.rows)
+            let minChartRows = whole.rows >= 18 ? max(5, rest.rows / 3) : 0
+            grid = minChartRows == 0 ? nil : PaneGrid(state, in: rest.below(minChartRows).size)
+            charts = rest.top(grid.map { rest.rows - $0.rows } ?? minChartRows)
+            panes = rest.below(charts.rows)
+        }
+
+        func box(of pane: QueuePane) -> Rect {
+            guard var area = grid?.areas[pane] else { return panes }
+            area.row += panes.row
+            return area
+        }
+    }
+
+    static func draw(_ ref: ObjectRef, _ state: any PanelContext, _ canvas: inout Canvas) {
+        let box = TitledBox("queue \(ref.id.name)", titleRole: .title)
+        guard let row = state.targetRow else {
+            let words = RowDescription(
+                text: state.problem ?? "Loading the queue …", role: state.problem == nil ? .dim : .critical)
+            return canvas.draw(box, in: Rect(canvas.size)) { words.draw(in: Rect($0.size), &$0) }
+        }
+        let layout = Layout(row, state)
+        canvas.draw(box, in: layout.summary) { inner in
+            drawFigures(row, state, &inner)
+            var pen = 0
+            for text in ["vhost \(ref.id.vhost)"] + traits(row.queue)
+            where pen + TextWidth.of(text) <= inner.size.columns {
+                pen += inner.put(text, .dim, column: pen, row: 1) + 2
+            }
+            layout.words.draw(in: Rect(inner.size).below(2), &inner)
+        }
+        TimeChart.draw(QueueCharts.all(ref, state.monitor), state, in: layout.charts, &canvas)
+        guard layout.grid != nil else {
+            drawTabs(state, in: layout.panes, &canvas)
+            return drawLines(state.queuePane, state, in: TitledBox.inside(layout.panes), &canvas)
+        }
+        for pane in QueuePane.allCases {
+            let area = layout.box(of: pane)
+            TitledBox(pane.title(state), isFocused: pane == state.queuePane).drawBorder(in: area, &canvas)
+            drawLines(pane, state, in: TitledBox.inside(area), &canvas)
+        }
+    }
+
+    private static func traits(_ queue: QueueInfo) -> [String] {
+        var kind = [
+            queue.mirrors?.isEmpty == false ? "mirrored classic (deprecated)" : queue.type?.rawValue ?? "type –"
+        ]
+        if queue.durable == true { kind.append("durable") }
+        if queue.durable == false { kind.append("transient") }
+        if queue.autoDelete == true { kind.append("auto-delete") }
+        if queue.exclusive == true { kind.append("exclusive") }
+        var traits = [kind.joined(separator: ", ")]
+        if let node = queue.leader ?? queue.node { traits.append("on \(node)") }
+        if let members = queue.members, members.count > 1 {
+            traits.append("members \(queue.online?.count ?? 0)/\(members.count)")
+        }
+        let policies = SettingsInForce.policies(of: queue)
+        if !policies.isEmpty { traits.append(policies) }
+        return traits
+    }
+
+    private static func drawFigures(_ row: QueueRow, _ state: any PanelContext, _ canvas: inout Canvas) {
+        let queue = row.queue
+        let figures: [(String, String)] = [
+            ("state", queue.state ?? Figures.notProvided), ("ready", Figures.count(queue.messagesReady)),
+            ("unacked", row.unackedText + (row.isStalled ? "!" : "")),
+            ("consumers", Figures.count(queue.consumers)), ("bytes", Figures.bytes(queue.messageBytes)),
+            ("memory", Figures.bytes(queue.memory)),
+        ]
+        var pen = 0
+        for (label, value) in figures.prefix(3) + queue.heldBackFigures + figures.dropFirst(3) {
+            guard pen + TextWidth.of(label) + 1 + TextWidth.of(value) <= canvas.size.columns else { break }
+            pen += canvas.put(label, .dim, column: pen, row: 0) + 1
+            pen += canvas.put(value, state.showsOldFigures ? .stale : .text, column: pen, row: 0) + 2
+        }
+    }
+
+    // MARK: Panes
+
+    /// How many lines of the open part are on the screen.
+    static func paneRows(_ state: any PanelContext) -> Int {
+        max(1, (state.targetRow.map { Layout($0, state).box(of: state.queuePane).rows } ?? 0) - 2)
+    }
+
+    /// Draws the box that the parts share, with their titles in its border. A narrow box names only the open part.
+    private static func drawTabs(_ state: any PanelContext, in area: Rect, _ canvas: inout Canvas) {
+        let hint = state.isSnapshot ? nil : "\(state.keyName(of: .nextPane)): next section"
+        TitledBox("", note: hint, isFocused: true).drawBorder(in: area, &canvas)
+        var tabs: [(String, ThemeRole)] = QueuePane.allCases.map {
+            $0 == state.queuePane ? ("[\($0.title(state))]", .title) : ($0.title(state), .dim)
+        }
+        if tabs.reduce(4, { $0 + TextWidth.of($1.0) + 2 }) > area.columns { tabs.removeAll { $0.1 == .dim } }
+        canvas.putInBorder(tabs, column: 2, row: area.row, of: area)
+    }
+
+    private static func drawLines(
+        _ pane: QueuePane, _ state: any PanelContext, in area: Rect, _ canvas: inout Canvas
+    ) {
+        let lines = pane.detail(state).lines
+        let isOpen = pane == state.queuePane
+        let cursor = state.queues.detail
+        let top = isOpen ? cursor.top(height: area.rows, count: lines.count) : 0
+        for (place, line) in lines.dropFirst(top).prefix(area.rows).enumerated() {
+            let row = Rect(column: area.column, row: area.row + place, columns: area.columns, rows: 1)
+            let hidden = lines.count - top - area.rows
+            if place == area.rows - 1, hidden > 0, !(isOpen && cursor.line == top + place) {
+                canvas.put("… and \(hidden + 1) more", .dim, column: area.column + 2, row: row.row)
+                continue
+            }
+            let isSelected = isOpen && !state.isSnapshot && top + place == cursor.line
+            ObjectDetailView.draw(line, isOld: state.showsOldFigures, isSelected: isSelected, in: row, &canvas)
+        }
+    }
+}

@@ -1,0 +1,83 @@
+/// The nodes that hold a queue's contents: the leader, the followers with their log positions, or the mirrors.
+struct QueueMembers {
+    /// The nodes, the leader first.
+    let nodes: [String]
+    private let queue: QueueInfo
+    private let detail: Detail?
+
+    init(_ queue: QueueInfo, _ detail: Detail? = nil) {
+        self.queue = queue
+        self.detail = detail
+        let leader = queue.leader ?? queue.node
+        let others = (queue.members ?? queue.mirrors ?? []).filter { $0 != leader }.sorted()
+        nodes = [leader].compactMap { $0 } + others
+    }
+
+    /// One line a member, under heads.
+    var lines: [ObjectDetail.Line] {
+        if nodes.isEmpty { return [.row("the broker does not report the queue's node", .dim, nil)] }
+        if queue.mirrors?.isEmpty == false { return mirrorLines }
+        if queue.members == nil || (nodes.count == 1 && queue.type != .quorum) {
+            return [
+                .row(
+                    "stored only on \(nodes[0]): unavailable while that node is down", .text, link(nodes[0])
+                )
+            ]
+        }
+        let replicas = detail?.replicas ?? []
+        if let error = detail?.replicaError { return memberLines + [.empty, .row(error.message, .warning, nil)] }
+        return replicas.isEmpty ? memberLines : replicaLines(replicas)
+    }
+
+    private var memberLines: [ObjectDetail.Line] {
+        table(
+            ["MEMBER", "ROLE"],
+            nodes.map { node in
+                let isOnline = queue.online?.contains(node) ?? true
+                let role = node == queue.leader ? "LEADER" : "follower"
+                return ([node, isOnline ? role : "down"], isOnline ? .text : .critical)
+            })
+    }
+
+    private func replicaLines(_ replicas: [ReplicaStatus]) -> [ObjectDetail.Line] {
+        let lagging = MemberLag.all(replicas).map(\.node)
+        return table(
+            ["MEMBER", "ROLE", "TERM", "LOG", "WRITTEN", "COMMIT", "APPLIED", "SNAPSHOT"],
+            replicas.map { replica in
+                let role = replica.state == "leader" ? "LEADER" : replica.state ?? Figures.notProvided
+                let isOnline = replica.isUp && queue.online?.contains(replica.node) ?? true
+                let isBehind = lagging.contains(replica.node)
+                let figures = [
+                    replica.term, replica.lastLogIndex, replica.lastWritten, replica.commitIndex, replica.lastApplied,
+                    replica.snapshotIndex,
+                ].map { $0.map(Self.whole) ?? Figures.notProvided }
+                return (
+                    [replica.node, isOnline ? role : "down"] + figures,
+                    !isOnline ? .critical : isBehind ? .warning : .text
+                )
+            })
+    }
+
+    private var mirrorLines: [ObjectDetail.Line] {
+        table(
+            ["NODE", "ROLE"],
+            nodes.map { node in
+                if node == queue.node { return ([node, "LEADER"], .text) }
+                let isInSync = queue.synchronisedMirrors?.contains(node) == true
+                return ([node, isInSync ? "mirror, in sync" : "mirror, NOT in sync"], isInSync ? .text : .warning)
+            }) + [.empty, .row(RowDescription.mirrorsAdvice, .warning, nil)]
+    }
+
+    /// Heads and rows. A row begins with a node, which it opens; figures follow its role.
+    private func table(_ heads: [String], _ rows: [(cells: [String], role: ThemeRole)]) -> [ObjectDetail.Line] {
+        let texts = TextTable.lines([heads] + rows.map(\.cells), figures: 2..<heads.count, widest: 20)
+        return [.row(texts[0], .dim, nil)] + zip(texts.dropFirst(), rows).map { .row($0, $1.role, link($1.cells[0])) }
+    }
+
+    private func link(_ node: String) -> ObjectDetail.Link { ObjectDetail.Link(opens: .node(node)) }
+
+    /// A log index with all its digits, up to nine, so that members can be compared.
+    private static func whole(_ index: Int) -> String {
+        index.magnitude < 1_000_000_000 ? "\(index)" : Figures.count(index)
+    }
+}

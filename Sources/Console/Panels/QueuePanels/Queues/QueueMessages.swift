@@ -1,0 +1,114 @@
+import Foundation
+import WarrenTopology
+
+/// Where the messages of a queue are, and the rules by which a quorum queue delivers them again: a part of its detail.
+struct QueueMessages {
+    private(set) var lines: [ObjectDetail.Line] = []
+
+    /// A small screen has room for four lines, so the figures that the top of the detail lacks come first.
+    init(_ queue: QueueInfo, _ endpoint: EndpointCapabilities?) {
+        // LavinMQ accepts the type "quorum", and otherwise ignores it.
+        if queue.type == .quorum, endpoint?.product != .lavinMQ {
+            add("delivery limit", Self.limit(queue, endpoint))
+            if let retry = queue.delayedRetry { add("delayed retry", Self.words(retry: retry)) }
+        }
+        if let delayed = queue.messagesDelayed, delayed > 0 { add("delayed", count: delayed, Self.retryTimes(queue)) }
+        if let dead = queue.messagesDeadLettered, dead > 0 {
+            let note = "not yet confirmed behind \(queue.deadLetterTarget)"
+            add("dead letters", count: dead, note, queue.hasDeadLetterBacklog ? .warning : .text)
+        }
+        add("ready", count: queue.messagesReady, "")
+        if let returned = queue.messagesReturned, returned > 0 {
+            add("  returned", count: returned, "delivered before; they go first")
+        }
+        for (priority, count) in queue.priorities { add("  priority \(priority)", count: count, "") }
+        add("unacked", count: queue.messagesUnacknowledged, "")
+    }
+
+    private mutating func add(_ label: String, count: Int?, _ note: String, _ role: ThemeRole = .text) {
+        let figure = TextWidth.padLeft(count.map(\.grouped) ?? Figures.notProvided, 7)
+        add(label, note.isEmpty ? figure : "\(figure)  \(note)", count ?? 0 == 0 ? .dim : role)
+    }
+
+    private mutating func add(_ label: String, _ text: String, _ role: ThemeRole = .text) {
+        lines.append(.row(TextWidth.padRight(label, 16) + text, role, nil))
+    }
+
+    private static func limit(_ queue: QueueInfo, _ endpoint: EndpointCapabilities?) -> String {
+        let broker = endpoint ?? EndpointCapabilities(product: .warren, version: "")
+        guard let limit = QueueBehaviour(queue, on: broker).deliveryLimit?.limit else {
+            return "none: a message may return forever"
+        }
+        let end = queue.deadLetterExchange == nil ? "dropped" : "dead-lettered"
+        return "\(limit.grouped) retries, then the message is \(end)"
+    }
+
+    /// "all (min: 1000ms, max: 30000ms)" in words; any other text as it is. The delay is the minimum times the message's
+    /// delivery count, up to the maximum.
+    private static func words(retry: String) -> String {
+        if retry == "disabled" { return "off" }
+        guard let match = retry.wholeMatch(of: /(\w+) \(min: (\d+)ms, max: (\d+)ms\)/),
+            let (least, most) = both(Int(match.2), Int(match.3))
+        else { return retry }
+        let times = (least == most ? [least] : [least, most]).map { Figures.age(.milliseconds($0)) }
+        let returns = ["all": "every return", "failed": "a failed delivery", "returned": "a return without failure"]
+        return "\(times.joined(separator: " to ")) after \(returns[String(match.1)] ?? String(match.1))"
+    }
+
+    private static func retryTimes(_ queue: QueueInfo) -> String {
+        // Later dates than the year 9999 have no ISO form.
+        guard let next = queue.nextDelayedAt, (0..<253_402_300_800_000).contains(next) else { return "" }
+        let date = Date(timeIntervalSince1970: Double(next / 1_000))
+        return "next retry \(date.formatted(.iso8601.dateTimeSeparator(.space)).dropLast()) UTC"
+    }
+}
+
+extension QueueInfo {
+    /// The messages that are neither ready nor unacknowledged: delayed ones and dead letters of a quorum queue. Every
+    /// list has the three figures that this needs.
+    var heldBack: Int {
+        guard self.type == .quorum || self.type == nil, let all = self.messages, let ready = self.messagesReady,
+            let unacked = self.messagesUnacknowledged
+        else { return 0 }
+        return [ready, unacked].reduce(max(0, all)) { max(0, $0 - max(0, $1)) }
+    }
+
+    /// The figures of those messages for the line above the charts; none that are 0.
+    var heldBackFigures: [(String, String)] {
+        [("delayed", self.messagesDelayed), ("dead letters", self.messagesDeadLettered)].filter { $0.1 ?? 0 > 0 }
+            .map { ($0.0, Figures.count($0.1)) }
+    }
+
+    /// Whether its dead letters do not get away. While all is well, a few are always on their way: RabbitMQ forwards 32
+    /// at a time (`dead_letter_worker_consumer_prefetch`), and the length of the queue keeps changing.
+    var hasDeadLetterBacklog: Bool {
+        guard let count = self.messagesDeadLettered, count > 0 else { return false }
+        return count > 32 || self.messagesDetails?.rate ?? 0 == 0
+    }
+
+    var deadLetterExchange: String? { QueueRules(self).deadLetterExchange }
+
+    /// The same for a person.
+    var deadLetterTarget: String {
+        guard let exchange = deadLetterExchange else { return "its dead-letter exchange" }
+        return exchange.isEmpty
+            ? QueueRules(self).deadLetterKey.map { "queue \($0)" } ?? "the default exchange" : "exchange \(exchange)"
+    }
+
+    /// How many of its members are down; nil if it has none, or the broker does not say.
+    var membersDown: Int? { both(self.members, self.online).map { Set($0).subtracting($1).count } }
+
+    /// The ready messages by priority, the highest first.
+    fileprivate var priorities: [(priority: Int, count: Int)] {
+        (self.messagesByPriority ?? [:]).compactMap { both(Int($0.key), $0.value) }.sorted { $0.0 > $1.0 }
+    }
+}
+
+extension BlastRadius {
+    /// The sentence for messages that a purge or a deletion destroys although they are not ready; none without any.
+    /// A purge deletes dead letters on RabbitMQ 4.3.6, but not on 3.10.8.
+    package static func sentences(heldBack count: Int, isPurge: Bool = false) -> [String] {
+        let verb = isPurge ? "May also delete" : "Also deleted"
+        return count > 0 ? ["\(verb): \(Figures.messages(count)) delayed for a retry or kept as dead letters."] : []
+    }
+}

@@ -1,0 +1,141 @@
+package import WarrenChanges
+
+extension Mutation {
+    package static func declareQueue(_ id: QueueID, _ settings: QueueSettings) -> Mutation {
+        Mutation(
+            words: Words(verb: "declare", inProgress: "Declaring", noun: "queue", title: id.name),
+            target: id,
+            logged: [
+                "durable": .bool(settings.durable), "auto_delete": .bool(settings.autoDelete),
+                "arguments": .object(settings.arguments),
+            ],
+            request: settings,
+            perform: { context throws(EndpointError) in
+                try await context.endpoint.declareQueue(vhost: id.vhost, name: id.name, settings: settings)
+                return .accepted
+            }, evidence: .queue(id, exists: true), creates: .queue(id))
+    }
+
+    /// The purge whose confirmation offers to keep the messages in a copy.
+    package static func purgeQueue(_ id: QueueID, copy: QueueCopy?) -> Mutation {
+        purgeQueue(id).offering(copy) { $0.purge(inPlaceOf: $1) }
+    }
+
+    /// Removes a queue's ready messages.
+    package static func purgeQueue(_ id: QueueID) -> Mutation {
+        Mutation(
+            words: Words(verb: "purge", inProgress: "Purging", noun: "queue", title: id.name),
+            target: id, kind: .purge,
+            readBlastRadius: { endpoint throws(EndpointError) in
+                .purging(try await endpoint.queue(vhost: id.vhost, name: id.name))
+            },
+            perform: { context throws(EndpointError) in
+                let count = try await context.endpoint.purgeQueue(vhost: id.vhost, name: id.name)
+                return count.map(MutationResult.removed) ?? .accepted
+            }, evidence: .emptyQueue(id))
+    }
+
+    /// Deletes a queue with its messages; with a condition only if it is empty or unused.
+    package static func deleteQueue(_ id: QueueID, ifEmpty: Bool, ifUnused: Bool, copy: QueueCopy? = nil) -> Mutation {
+        Mutation(
+            words: Words(verb: "delete", inProgress: "Deleting", noun: "queue", title: id.name),
+            target: id,
+            logged: ["if_empty": .bool(ifEmpty), "if_unused": .bool(ifUnused)],
+            readBlastRadius: { endpoint throws(EndpointError) in
+                let queue = try await endpoint.queue(vhost: id.vhost, name: id.name)
+                // The list on the screen may lack this field.
+                if let reason = queue.protection { throw .notBegun("the deletion", reason: reason) }
+                return .deleting(queue, effects: try await .read(.deleteQueues([id]), at: endpoint))
+            },
+            options: [
+                Option(label: "only if it is empty", isOn: ifEmpty) {
+                    deleteQueue(id, ifEmpty: !ifEmpty, ifUnused: ifUnused, copy: copy)
+                },
+                Option(label: "only if it has no consumers", isOn: ifUnused) {
+                    deleteQueue(id, ifEmpty: ifEmpty, ifUnused: !ifUnused, copy: copy)
+                },
+            ],
+            perform: { context throws(EndpointError) in
+                if ifEmpty { try await context.endpoint.requireNoMessages(in: id) }
+                try await context.endpoint.deleteQueue(
+                    vhost: id.vhost, name: id.name, ifEmpty: ifEmpty, ifUnused: ifUnused)
+                return .accepted
+            },
+            evidence: .queue(id, exists: false), removes: .queue(id)
+        ).offering(ifEmpty || ifUnused ? nil : copy) { $0.delete(inPlaceOf: $1) }
+    }
+}
+
+extension Inspecting {
+    /// The broker's own `if-empty` counts only ready messages. Without statistics, the total of a classic queue is exact.
+    fileprivate func requireNoMessages(in id: QueueID) async throws(EndpointError) {
+        let queue = try await listedQueue(id, withStatistics: false)
+        guard queue.messages != 0 else { return }
+        let counts = both(queue.messagesReady, queue.messagesUnacknowledged).map {
+            "the queue is not empty: \($0.grouped) ready and \($1.grouped) unacknowledged"
+        }
+        throw .notBegun("the deletion", reason: counts ?? "the broker does not report whether the queue is empty")
+    }
+}
+
+extension BlastRadius {
+    static func purging(_ queue: QueueInfo) -> BlastRadius {
+        BlastRadius(lostMessages: queue.messagesReady.map { $0 &+ queue.heldBack }) { age in
+            var sentences = ["\(number(queue.messagesReady)) ready will be deleted (\(age))."]
+            sentences += Self.sentences(heldBack: queue.heldBack, isPurge: true)
+            if queue.messagesUnacknowledged != 0 {
+                sentences.append(
+                    "\(number(queue.messagesUnacknowledged)) unacked stay with their consumers and may be requeued.")
+            }
+            return sentences
+        }
+    }
+
+    package static func deleting(_ queue: QueueInfo, effects: SideEffects = SideEffects.empty) -> BlastRadius {
+        let (ready, unacked) = (queue.messagesReady, queue.messagesUnacknowledged)
+        return BlastRadius(
+            lostMessages: both(ready, unacked).map { $0.addingReportingOverflow($1).partialValue &+ queue.heldBack },
+            // RabbitMQ accepts `if-empty` and `if-unused` for classic queues only.
+            allowsOptions: queue.type == nil || queue.type == .classic,
+            undo: .declaring(queue, bindings: effects.bindings, exchanges: effects.exchanges), effects: effects
+        ) { age in
+            var sentences = ["Deletes the queue with \(number(ready)) ready and \(number(unacked)) unacked (\(age))."]
+            sentences += Self.sentences(heldBack: queue.heldBack)
+            if let consumers = queue.consumers, consumers > 0 {
+                sentences.append(consumers == 1 ? "1 consumer is cancelled." : "\(consumers) consumers are cancelled.")
+            }
+            if queue.durable == true { sentences.append("Its messages cannot be restored.") }
+            return sentences
+        }
+    }
+
+    private static func number(_ count: Int?) -> String { count.map(\.grouped) ?? "an unknown number of" }
+}
+
+extension Undo {
+    /// Declares a deleted queue again, then the exchanges and bindings that went with it.
+    static func declaring(_ queue: QueueInfo, bindings: [BindingInfo], exchanges: [ExchangeInfo] = []) -> Undo {
+        // If a classic queue was declared without a type, it must be declared so again: otherwise the broker refuses
+        // the declarations of its clients (406).
+        let settings = QueueSettings(
+            durable: queue.durable ?? true, autoDelete: queue.autoDelete ?? false,
+            type: queue.type == .classic ? nil : queue.type, arguments: queue.arguments)
+        let declarations = exchanges.map {
+            Mutation.declareExchange(
+                $0.id,
+                ExchangeSettings(
+                    type: $0.type ?? "direct", durable: $0.durable ?? true, autoDelete: true,
+                    internal: $0.internal ?? false, arguments: $0.arguments))
+        }
+        let others = exchanges.isEmpty ? "" : ", \(exchanges.count.counting("auto-delete exchange"))"
+        return Undo(
+            target: queue.id, hint: "declares it again",
+            question: "Declare \(TextWidth.cutMiddle(queue.name, 40)) again?", button: "Declare",
+            sentences: [
+                "With the same settings\(others) and \(bindings.count.counting("binding")).",
+                "Its messages are gone, and its consumers must subscribe again.",
+            ], steps: [.declareQueue(queue.id, settings)] + declarations + bindings.map(Mutation.bind),
+            refusal: queue.exclusive == true
+                ? "\(queue.name) was exclusive: only its client can declare it again" : nil)
+    }
+}

@@ -1,0 +1,146 @@
+/// Lets the broker sort and filter the queues, because there may be too many to load. The broker sends one page.
+/// If there are many queues, the monitor makes that page from the counts of all (``CountedQueues``).
+struct QueuePager: ListArranger {
+    /// The sort keys are these fields, in this order.
+    private static let fields = Array(QueueSortField.allCases)
+
+    let sendsFilter = true
+
+    func sortKeys(_ columns: [Column<ObjectRow>]) -> [SortKey] {
+        Self.fields.map { SortKey(title: $0.words, column: QueueRows.sortFields.firstIndex(of: $0)) }
+    }
+
+    func wantedOrder(_ state: any PanelContext) -> ListOrder? { order(of: state.pageRequest) }
+
+    func request(orderedBy order: ListOrder, _ state: any PanelContext) -> QueuePageRequest? {
+        var request = state.pageRequest
+        (request.sort, request.descending, request.page) = (Self.fields[order.key], order.isDescending, 1)
+        return request
+    }
+
+    func arrange(_ rows: inout [ObjectRow], _ order: inout ListOrder?, _ listing: Listing, _ monitor: MonitorState) {
+        order = self.order(of: monitor.listedQueues)
+    }
+
+    private func order(of request: QueuePageRequest) -> ListOrder? {
+        request.sort.flatMap(Self.fields.firstIndex).map { ListOrder(key: $0, isDescending: request.descending) }
+    }
+
+    func requestAfterFilter(_ state: any PanelContext) -> QueuePageRequest? {
+        var request = state.pageRequest
+        // Queues that fit one page are filtered here, so that the diagnosis can use the same answer.
+        let fitsPage = (state.monitor.overview.value?.objectTotals.queues ?? .max) <= state.pageRequest.pageSize
+        Filter<QueueInfo>(unchecked: fitsPage ? "" : state.list.filter).apply(to: &request)
+        return request
+    }
+
+    func request(turning step: Int, _ state: any PanelContext) -> QueuePageRequest? {
+        // If the requested page no longer exists, the broker sends the first page or an empty one.
+        guard let page = state.monitor.queues.value,
+            page.page == state.pageRequest.page || state.pageRequest.page > page.pageCount
+        else { return nil }
+        var request = state.pageRequest
+        request.page = min(page.page + step, page.pageCount)
+        return request.page >= 1 && request.page != page.page ? request : nil
+    }
+
+    func isFiltered(_ monitor: MonitorState) -> Bool {
+        // A census may lack a queue that was declared in the last seconds.
+        !monitor.listedQueues.nameFilter.isEmpty || monitor.counted != nil
+    }
+
+    func totals(_ state: any PanelContext) -> String? {
+        guard let counted = state.monitor.counted, counted.filter == state.list.filter, !state.list.problemsOnly else {
+            return nil
+        }
+        return counted.totals
+    }
+
+    func matches(_ text: String, _ monitor: MonitorState) -> String? {
+        guard monitor.counted?.filter == text, let scope = monitor.queues.value?.scope else { return nil }
+        return "\(scope.filtered.grouped) of \(scope.total.grouped) match"
+    }
+
+    func objects(named name: String, _ monitor: MonitorState) -> [ObjectRef]? {
+        guard let entries = monitor.counted?.counts.entries, !entries.isEmpty else { return nil }
+        return entries.filter { $0.id.name === name }.map(\.id).sorted().map(ObjectRef.queue)
+    }
+
+    func summary(_ scope: ListScope, _ state: any PanelContext) -> [(String, ThemeRole)] {
+        guard let page = state.monitor.queues.value else { return [] }
+        let (list, filter) = (state.list, Filter<QueueInfo>(unchecked: state.list.filter))
+        let isLocal = filter.hasLocalPart || (!filter.isEmpty && state.pageRequest.nameFilter.isEmpty)
+        var parts: [(String, ThemeRole)] = []
+        if scope.isWhole {
+            // A filter that is applied here leaves fewer queues than the broker has returned.
+            parts.append(
+                (list.panel.count(isLocal ? list.rows.count : scope.filtered, of: scope.total), .title))
+        } else {
+            let first = (page.page - 1) * page.pageSize + 1
+            let range = "\(first.grouped)–\((first + scope.loaded - 1).grouped)"
+            parts.append(("\(range) of \(scope.filtered.grouped) queues", .title))
+            parts.append(("page \(page.page)/\(page.pageCount)", .dim))
+        }
+        if page.isUnsorted {
+            let sorted = scope.isWhole ? "sorted here" : "only this page is sorted"
+            parts.append(("\(sorted): the broker could not sort", .warning))
+        }
+        let counted = state.monitor.counted
+        if !filter.isEmpty {
+            parts.append((filter.words, .badge))
+            if counted.map({ $0.filter != list.filter }) ?? isLocal, !scope.isWhole {
+                parts.append(("\(list.rows.count.grouped) of this page match", .warning))
+            }
+        }
+        parts += counted?.summary(state) ?? []
+        if state.monitor.wantedQueues != state.monitor.listedQueues, state.monitor.queues.error == nil {
+            parts.append(("loading …", .dim))
+        }
+        return parts
+    }
+}
+
+/// The filter of the queues, of which the broker applies a part.
+extension Filter<QueueInfo> {
+    /// - Throws: If the text is no filter of queues.
+    init(_ text: String) throws(FilterError) {
+        try self.init(text, columns: QueueRows.plainColumns, searchesColumns: false)
+    }
+
+    /// The filter of a text that may have an error: then everything passes.
+    package init(unchecked text: String) { self = (try? Filter(text)) ?? Filter() }
+
+    /// The filter as text: `with "orders"`, `without "test"`, `filter ready>1k`.
+    fileprivate var words: String {
+        onlyText.map { "\($0.isInverse ? "without" : "with") \"\($0.text)\"" } ?? "filter \(text)"
+    }
+
+    /// Sets the part of the filter that the broker can apply itself.
+    package func apply(to request: inout QueuePageRequest) {
+        let part = serverPart
+        request.page = 1
+        request.usesRegex = part.isRegex
+        request.nameFilter = part.text
+    }
+}
+
+extension QueueSortField {
+    /// Its name in the sort menu.
+    fileprivate var words: String {
+        switch self {
+        case .name: "name"
+        case .vhost: "vhost"
+        case .type: "type"
+        case .state: "state"
+        case .node: "node"
+        case .messages: "all messages"
+        case .messagesReady: "messages ready"
+        case .messagesUnacknowledged: "messages unacknowledged"
+        case .consumers: "consumers"
+        case .memory: "memory"
+        case .publishRate: "published per second"
+        case .deliverRate: "delivered per second"
+        case .ackRate: "acknowledged per second"
+        }
+    }
+}

@@ -1,0 +1,89 @@
+/// A part of a queue's detail.
+package enum QueuePane: String, CaseIterable, Sendable {
+    case consumers, bindings, members, settings, messages
+
+    /// Its title with the number of its items.
+    package func title(_ state: any PanelContext) -> String {
+        let count: Int? =
+            switch self {
+            case .consumers: state.targetRow?.queue.consumerDetails?.count
+            case .bindings: Self.bindings(state)?.count
+            case .members: state.targetRow.map { QueueMembers($0.queue).nodes.count }
+            case .messages: state.targetRow?.queue.messages
+            case .settings: state.targetRow.map { SettingsInForce.count(of: $0.queue) }
+            }
+        return rawValue.uppercased() + (count.map { " \($0.grouped)" } ?? "")
+    }
+
+    /// The first line that may have a link: below the column heads.
+    var firstLine: Int { self == .consumers || self == .members ? 1 : 0 }
+
+    /// Its lines as the screen shows them.
+    package func detail(_ state: any PanelContext) -> ObjectDetail {
+        ObjectDetail(lines: Self.lines(self, state)).wrapped(to: state.panelSize.columns - 4)
+    }
+
+    package static func lines(_ pane: QueuePane, _ state: any PanelContext) -> [ObjectDetail.Line] {
+        switch pane {
+        case .consumers:
+            guard let consumers = state.targetRow?.queue.consumerDetails else {
+                return [
+                    .row(state.monitor.areStatisticsOff ? "unknown: statistics are off" : "not loaded yet", .dim, nil)
+                ]
+            }
+            if consumers.isEmpty { return [.row("no consumers", .dim, nil)] }
+            return LinkConsumers.lines(consumers, detail(state)?.links, others: table)
+        case .bindings:
+            if let error = state.monitor.detail.error { return [.row(error.message, .critical, nil)] }
+            guard let bindings = bindings(state) else { return [.row("loading …", .dim, nil)] }
+            return bindings.map { .row($0.line(to: .source), .text, $0.link(to: .source)) }
+        case .members:
+            guard let queue = state.targetRow?.queue else { return [.row("not loaded yet", .dim, nil)] }
+            return QueueMembers(queue, detail(state)).lines
+        case .messages:
+            guard let queue = state.targetRow?.queue else { return [.row("not loaded yet", .dim, nil)] }
+            return QueueMessages(queue, state.monitor.capabilities).lines
+        case .settings:
+            guard let rules = rules(state) else { return [.row("not loaded yet", .dim, nil)] }
+            return rules.isEmpty ? [.row("no arguments and no policy", .dim, nil)] : rules
+        }
+    }
+
+    private static func rules(_ state: any PanelContext) -> [ObjectDetail.Line]? {
+        state.targetRow.map { SettingsInForce($0.queue, detail(state)?.policies ?? []).lines }
+    }
+
+    private static func bindings(_ state: any PanelContext) -> [BindingInfo]? { detail(state)?.incoming }
+
+    /// The details of the open queue; nil until they arrive.
+    private static func detail(_ state: any PanelContext) -> Detail? {
+        guard let id = state.queues.opened?.id, let detail = state.monitor.detail.value,
+            [.queue(id), .quorumQueue(id)].contains(detail.target)
+        else { return nil }
+        return detail
+    }
+
+    private static func table(_ consumers: [ConsumerInfo]) -> [ObjectDetail.Line] {
+        let rows = [["CLIENT", "PREFETCH", "ACK", "USER", "TAG"]] + consumers.map(cells)
+        let links = [nil] + consumers.map { $0.channelDetails?.name.map { ObjectDetail.Link(opens: .channel($0)) } }
+        return TextTable.lines(rows, figures: 1..<2).enumerated().map { .row($1, $0 == 0 ? .dim : .text, links[$0]) }
+    }
+
+    private static func cells(_ consumer: ConsumerInfo) -> [String] {
+        let channel = consumer.channelDetails
+        let client = [
+            channel?.clientTitle, channel?.number.map { "(\($0))" }, consumer.active == false ? "waiting" : nil,
+        ]
+        return [
+            client.compactMap { $0 }.joined(separator: " "),
+            consumer.prefetchCount.map { $0 == 0 ? "∞" : Figures.count($0) } ?? Figures.notProvided,
+            consumer.ackRequired.map { $0 ? "yes" : "auto" } ?? Figures.notProvided,
+            channel?.user ?? Figures.notProvided, consumer.consumerTag,
+        ]
+    }
+}
+
+extension PanelContext {
+    /// The part of the open queue that receives the keys.
+    var queuePane: QueuePane { QueuePane.allCases[queues.pane] }
+}

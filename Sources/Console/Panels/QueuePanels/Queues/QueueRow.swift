@@ -1,0 +1,150 @@
+/// A queue with what the diagnosis says of it.
+///
+/// A class, because a queue has many figures, which a structure would copy whenever rows are sorted or filtered.
+package final class QueueRow: Sendable {
+    package let id: QueueID
+    /// The queue as the broker reports it.
+    package let queue: QueueInfo
+    /// How many deliveries its consumers may hold together; `nil` if that is unknown.
+    package let unackedLimit: UnackedLimit?
+    /// Its problems that are not muted, with causes before their effects.
+    package let problems: [Problem]
+    let purpose: QueueRole
+    package let uncounted: UncountedTraffic?
+    /// Its past figures, and when the newest were read.
+    package let points: Ring<QueuePoint>
+    package let seenAt: Duration
+
+    package init(_ queue: QueueInfo, _ context: QueueContext) {
+        (id, self.queue, points) = (queue.id, queue, context.history.queue(queue.id))
+        // A row of a counted list gets its newest point when it is read, after the list.
+        seenAt = max(context.listedAt, context.readAt?[id] ?? .zero)
+        (unackedLimit, problems) = (UnackedLimit(queue.consumerDetails), context.problems[.queue(id)])
+        (purpose, uncounted) = (context.log.roles[id] ?? .work, context.log.uncounted[id])
+    }
+
+    /// That of its worst problem.
+    package var severity: Problem.Severity { problems.map(\.severity).max() ?? .info }
+
+    /// Whether the queue needs attention.
+    package var isProblem: Bool { severity > .info }
+
+    /// Whether its consumers hold messages that they should have acknowledged.
+    package var isStalled: Bool { has(.stuckConsumer, .consumerTimeout, .hoardingConsumer, .unackedGrowth) }
+    package var lacksConsumer: Bool { has(.noConsumer) }
+    /// Whether messages that should be ready are dropped or refused.
+    package var overflows: Bool { has(.queueFull, .messagesExpire) }
+
+    private func has(_ kinds: Problem.Kind...) -> Bool {
+        problems.contains { $0.severity > .info && kinds.contains($0.kind) }
+    }
+
+    /// The messages that come in and go out per second; nil if they are not known, or not counted.
+    package var inRate: Double? { rate(queue.rate(\.publish), adding: uncounted?.incoming) }
+    package var outRate: Double? { rate(queue.rate(\.deliverGet), adding: uncounted?.outgoing) }
+    var ackRate: Double? { rate(queue.rate(\.ack), adding: uncounted?.outgoing.map { _ in .unknown }) }
+
+    private func rate(_ counted: Double?, adding other: UncountedTraffic.Rate?) -> Double? {
+        switch other {
+        case nil: counted
+        case .measured(let rate)?: (counted ?? 0) + rate
+        case .unknown?: counted == 0 ? nil : counted
+        }
+    }
+
+    /// Its type in one word; a mirrored queue is a classic one with mirrors.
+    var typeWord: String? {
+        if queue.type == .mqttQoS0 { return "MQTT" }
+        return queue.shownType?.rawValue
+    }
+
+    /// Unacknowledged deliveries and how many the consumers may hold: "50/50", "12/∞", or "3" if the limit is unknown.
+    package var unackedText: String {
+        let count = Figures.count(queue.messagesUnacknowledged)
+        switch unackedLimit {
+        case nil: return count
+        case .unlimited: return queue.messagesUnacknowledged == 0 ? count : count + "/∞"
+        case .messages(let limit): return limit == 0 ? count : count + "/" + Figures.count(limit)
+        }
+    }
+}
+
+/// What rows need beyond a queue's own figures. It is gathered once for a whole list.
+package final class QueueContext {
+    package let history: History
+    let listedAt: Duration
+    /// When each row was read by itself; nil unless the list was made from counts.
+    package let readAt: [QueueID: Duration]?
+    package let log: ProblemLog
+    package let problems: ShownProblems
+
+    package init(_ state: any PanelContext) {
+        let monitor = state.monitor
+        (history, listedAt, readAt) = (
+            monitor.history, monitor.queues.sampledAt ?? monitor.time, monitor.counted?.readAt
+        )
+        (log, problems) = (monitor.problems, state.problems)
+    }
+}
+
+/// How many deliveries the consumers of a queue may hold unacknowledged: the sum of their prefetches.
+package enum UnackedLimit: Hashable, Sendable {
+    /// At least one consumer that acknowledges has no limit (prefetch 0).
+    case unlimited
+    /// Together this many.
+    case messages(Int)
+
+    /// The limit of these consumers; `nil` if they are unknown or there are none.
+    init?(_ consumers: [ConsumerInfo]?) {
+        guard let consumers, !consumers.isEmpty else { return nil }
+        var sum = 0
+        // A consumer that waits for the single active one gets no deliveries.
+        for consumer in consumers where consumer.ackRequired != false && consumer.active != false {
+            guard let prefetch = consumer.prefetchCount, !consumer.isLink else { return nil }
+            if prefetch == 0 {
+                self = .unlimited
+                return
+            }
+            sum = sum.addingReportingOverflow(prefetch).partialValue
+        }
+        self = .messages(sum)
+    }
+}
+
+extension QueueInfo {
+    /// Whether it is a stream: its messages stay, read or not.
+    var isStream: Bool { self.type == .stream }
+
+    /// Its type, which for a classic queue with mirrors is `mirrored`.
+    package var shownType: QueueType? { self.mirrors?.isEmpty == false ? .mirrored : self.type }
+
+    /// The count of a stream in words. RabbitMQ, whose streams have members, counts each stored offset as a message
+    /// too.
+    func streamCount(_ count: Int) -> String {
+        (self.members == nil || count == 0 ? "" : "up to ") + Figures.messages(count)
+    }
+
+    /// The rate of a counter. RabbitMQ leaves out the counters of events that never happened, so a missing counter is
+    /// 0. Nil if there are no statistics at all, or no rates.
+    package func rate(_ counter: KeyPath<MessageStats, Measured?>) -> Double? {
+        guard let stats = self.messageStats else { return nil }
+        guard let measured = stats[keyPath: counter] else { return stats.hasRates ? 0 : nil }
+        return measured.rate
+    }
+}
+
+extension MessageStats {
+    /// Whether any counter comes with a rate.
+    fileprivate var hasRates: Bool {
+        [publish, deliver, deliverNoAck, get, getNoAck, deliverGet, ack, redeliver]
+            .contains { $0?.rate != nil }
+    }
+}
+
+extension ObjectRow {
+    /// The queue with its problems; nil in another list.
+    package var queueRow: QueueRow? { item as? QueueRow }
+
+    /// The queue as the broker reports it; nil in another list.
+    package var queue: QueueInfo? { queueRow?.queue }
+}

@@ -1,0 +1,220 @@
+/// A column of the queues. Its value needs only the queue, so that the monitor can filter 100,000 queues without
+/// making their rows.
+private struct QueueColumn {
+    let plain: Column<QueueInfo>
+    /// The field by which the broker sorts the column.
+    let sortField: QueueSortField?
+    /// The same column, with what the diagnosis adds to its cells.
+    let shown: Column<QueueRow>
+
+    init(
+        _ plain: Column<QueueInfo>, by sortField: QueueSortField? = nil,
+        _ adding: (Column<QueueRow>) -> Column<QueueRow> = { $0 }
+    ) {
+        (self.plain, self.sortField, shown) = (plain, sortField, adding(plain.reading { $0.queue }))
+    }
+}
+
+/// Queues as rows of a list.
+enum QueueRows {
+    /// From this width on there are more columns than on a screen of 80.
+    private static let wide = 100
+
+    private static let all: [QueueColumn] = [
+        .init(
+            .name("NAME", 10, "the queue's name, after its vhost if several vhosts are listed") { $0.name }
+                .field("name", "the queue's full name").searched.wider((70, 16)), by: .name),
+        .init(.field("vhost", "the vhost it is in", text: { $0.vhost })),
+        .init(
+            .text("TYPE", 8, 2, "classic, mirrored (classic with mirrors), quorum, stream or MQTT (QoS 0)") {
+                $0.type?.rawValue
+            }
+            .field("type", "classic, quorum or stream").styled(.dim), by: .type
+        ) { $0.written(\.typeWord) },
+        .init(
+            .text("STATE", 8, 0, "the queue's state: running, idle, flow, down, minority …") { $0.state }
+                .field("state", "running, idle, flow, down, minority …")
+                .styled(.critical) { !$0.isServing }, by: .state
+        ),
+        .init(
+            .count("READY", 6, 0, "messages waiting for a consumer") { $0.messagesReady }.field("ready").dimmedIfZero,
+            by: .messagesReady
+        ) {
+            $0.written { Figures.count($0.queue.messagesReady) + ($0.overflows ? "!" : "") }
+                .styled { $0.overflows ? $0.severity.role : nil }
+        },
+        .init(
+            .count(
+                "UNACK", unackedWidth, 0,
+                "unacknowledged deliveries / prefetch limit of all consumers; ! if they are stuck"
+            ) { $0.messagesUnacknowledged }.field("unacked", "deliveries not acknowledged").dimmedIfZero,
+            by: .messagesUnacknowledged
+        ) {
+            $0.written { fitted($0.unackedText + ($0.isStalled ? "!" : "")) }.styled(.warning, if: \.isStalled)
+        },
+        .init(
+            .number("IN/s", 6, 3, "messages published into it per second; – if they are not counted") {
+                $0.rate(\.publish)
+            }.field("in")
+                .dimmedIfZero, by: .publishRate
+        ) { $0.written { Figures.rate($0.inRate) } },
+        .init(
+            .number("OUT/s", 6, 4, "messages delivered per second; – if they are not counted") { $0.rate(\.deliverGet) }
+                .field("deliver")
+                .dimmedIfZero, by: .deliverRate
+        ) { $0.written { Figures.rate($0.outRate) } },
+        .init(
+            .number("ACK/s", 6, 5, "acknowledgements per second") { $0.rate(\.ack) }.field("ack").from(90).dimmedIfZero,
+            by: .ackRate
+        ) { $0.written { Figures.rate($0.ackRate) } },
+        .init(
+            .count("CONS", 5, 1, "consumers attached; ! if messages are ready and there is no consumer") {
+                $0.consumers
+            }
+            .field("consumers", "consumers attached").dimmedIfZero, by: .consumers
+        ) {
+            $0.written { Figures.count($0.queue.consumers) + ($0.lacksConsumer ? "!" : "") }
+                .styled(.warning, if: \.lacksConsumer)
+        },
+        .init(
+            .picture("60s", 12, 6, "messages ready over the last 60 seconds, on one scale for the rows on the screen")
+                .wider((160, 16)).styled(.depth)
+        ) {
+            $0.sparklines { row, count in
+                TimeSeries.buckets(row.points, time: \.time, value: \.ready, end: row.seenAt, count: count)
+            }
+        },
+        .init(
+            .picture("FEAT", 4, 11, "D durable, A auto-delete, X exclusive, + other arguments").from(wide)
+                .written(features).styled(.dim)
+                .spelled { queue in flags.filter { $0.isSet(queue) }.map(\.word) }),
+        .init(
+            .count("TOTAL", 6, 8, "ready, unacknowledged and held together") { $0.messages }.from(wide).dimmedIfZero
+                .field("total", "all messages: ready, unacknowledged, delayed, dead letters"), by: .messages),
+        .init(
+            .count("HELD", 5, 9, "messages that a quorum queue delays or keeps as dead letters", \.heldBack).from(140)
+                .field("held", "delayed messages and dead letters together")
+                .written { $0.heldBack > 0 ? Figures.count($0.heldBack) : "" }),
+        .init(.field("delayed", "messages that wait for a delayed retry", count: { $0.messagesDelayed })),
+        .init(.field("returned", "ready messages that were delivered before", count: { $0.messagesReturned })),
+        .init(
+            .field(
+                "dead-letters", "dead letters that their target has not confirmed", count: { $0.messagesDeadLettered })),
+        .init(.field("members-down", "members of a quorum queue or stream that are down", count: \.membersDown)),
+        .init(
+            .bytes("BYTES", 6, 10, "size of the message bodies") { $0.messageBytes }.field("bytes").from(wide)
+                .dimmedIfZero),
+        .init(
+            .bytes("MEM", 6, 9, "memory of the queue's process") { $0.memory }.field("memory").from(wide)
+                .styled(.dim) { $0.memory == nil }, by: .memory),
+        .init(
+            .text("NODE", 16, 11, "the node that stores or leads the queue") { $0.leader ?? $0.node }.field("node")
+                .from(wide).styled(.dim), by: .node),
+        .init(.text("POLICY", 12, 12, "the policy that applies") { $0.policy }.field("policy").from(wide).styled(.dim)),
+        .init(
+            .picture("UTIL", 5, 13, "consumer utilisation: the share of time in which the queue could deliver at once")
+                .aligned(right: true).from(wide).styled(.dim) { $0.consumerUtilisation == nil }
+                .written { $0.consumerUtilisation.map { Figures.percent(min($0, 1)) + "%" } }),
+        .init(.field("durable", "whether it survives a restart", flag: { $0.durable })),
+        .init(.field("auto-delete", "whether it is deleted when its last consumer leaves", flag: { $0.autoDelete })),
+        .init(.field("exclusive", "whether it belongs to one connection", flag: { $0.exclusive })),
+    ]
+
+    static let columns = all.map(\.shown)
+
+    /// The columns for queues as the broker reports them.
+    static let plainColumns = all.map(\.plain)
+
+    /// The field by which the broker sorts each column that is shown.
+    static let sortFields = all.filter(\.plain.isShown).map(\.sortField)
+
+    static func rows(_ queues: [QueueInfo], _ state: any PanelContext) -> [Row<QueueRow>] {
+        let (selected, consumers) = (state.monitor.queue.value?.id, state.monitor.queue.value?.consumerDetails)
+        let context = QueueContext(state)
+        return queues.map { queue in
+            var queue = queue
+            // Only the detail of the selected queue has consumers.
+            if let consumers, queue.id == selected { queue.consumerDetails = consumers }
+            let row = QueueRow(queue, context)
+            // The row gets no words: the listing makes them for the selected queue only.
+            return Row(
+                .queue(queue.id), row, role: row.isProblem ? row.severity.role : .dim,
+                isUrgent: row.severity == .critical || row.isStalled || row.overflows)
+        }
+    }
+
+    // MARK: Cells
+
+    private static let unackedWidth = 8
+
+    /// If a count with its limit does not fit, only the count is kept.
+    private static func fitted(_ text: String) -> String {
+        guard text.utf8.count > unackedWidth, TextWidth.of(text) > unackedWidth, let slash = text.firstIndex(of: "/")
+        else { return text }
+        return String(text[..<slash]) + (text.hasSuffix("!") ? "!" : "")
+    }
+
+    private static let flags: [(letter: String, word: String, isSet: @Sendable (QueueInfo) -> Bool)] = [
+        ("D", "durable", { $0.durable == true }), ("A", "auto-delete", { $0.autoDelete == true }),
+        ("X", "exclusive", { $0.exclusive == true }),
+        ("+", "arguments", { $0.arguments.keys.contains { $0 != "x-queue-type" } }),
+    ]
+
+    private static func features(_ queue: QueueInfo) -> String? {
+        flags.reduce(nil) { $1.isSet(queue) ? ($0 ?? "") + $1.letter : $0 }
+    }
+
+    // MARK: Totals and export
+
+    /// The totals of the listed queues, not of the whole broker. A queue without figures adds nothing.
+    static func totals(_ rows: [ObjectRow]) -> String {
+        let queues = rows.compactMap(\.queue)
+        func sum(_ figure: (QueueInfo) -> Int?) -> Int? {
+            let figures = queues.compactMap(figure)
+            return figures.isEmpty && !rows.isEmpty ? nil : figures.reduce(0, &+)
+        }
+        let (ready, unacked) = (sum { $0.messagesReady }, sum { $0.messagesUnacknowledged })
+        return "ready \(Figures.count(ready))  unacked \(Figures.count(unacked))"
+    }
+
+    /// The head of each exported column, and its field. Other programs read the file, so these do not follow the
+    /// screen.
+    private static let exported: KeyValuePairs = [
+        "vhost": "vhost", "name": "name", "type": "type", "state": "state", "durable": "durable",
+        "auto_delete": "auto-delete", "exclusive": "exclusive", "ready": "ready", "unacked": "unacked",
+        "messages": "total", "bytes": "bytes", "consumers": "consumers", "publish_rate": "in",
+        "deliver_rate": "deliver",
+        "ack_rate": "ack", "memory": "memory", "node": "node", "policy": "policy",
+    ]
+
+    /// The queues with exact figures, and with their arguments.
+    static func export(_ rows: [ObjectRow]) -> TableExport {
+        let columns = exported.compactMap { head, name in plainColumns.first { $0.field?.name == name }?.titled(head) }
+        let arguments = Column<QueueInfo>.text("arguments", 0, 0, "the arguments of its declaration") {
+            $0.arguments.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }.joined(separator: " ")
+        }
+        return TableExport(name: "queues", columns: columns + [arguments], items: rows.compactMap(\.queue))
+    }
+}
+
+extension RelatedObjects {
+    /// The loaded queues that pass a test, as the only table; no table if no queue passes.
+    package static func queues(
+        _ title: String, _ state: any PanelContext, where passes: (QueueInfo) -> Bool = { _ in true }
+    )
+        -> Self
+    {
+        let loaded = state.monitor.queues.value?.items ?? []
+        let scope = state.monitor.hasAllQueues ? "" : " among \(loaded.count.grouped) loaded"
+        let queues = loaded.filter(passes)
+        guard !queues.isEmpty else { return Self() }
+        return Self(lists: [List(title + scope, queues, QueueRows.columns) { QueueRow($0, QueueContext(state)) }])
+    }
+}
+
+extension ListPanel {
+    /// By default a tall screen shows the queues.
+    package static func relatedObjects(_ ref: ObjectRef, _ state: any PanelContext) -> RelatedObjects {
+        .queues("Queues", state)
+    }
+}

@@ -1,0 +1,92 @@
+/// Every queue, a page at a time.
+package struct QueuesPanel: ListPanel, BackgroundPanel {
+    package static let title = PanelTitle(tab: "Queues", key: "2", summary: "every queue")
+    package static let noTarget = "no queue is selected"
+    package static let paneStarts = QueuePane.allCases.map(\.firstLine)
+    package static let actions = PanelActions(
+        both: [.purgeQueue, .deleteQueue, .undo, .browse, .move, .bind, .publish],
+        list: [.mark, .markRange, .markAll, .invertMarks, .declareQueue, .copies],
+        detail: [.unbind, .addReplica, .removeReplica, .transferLeader])
+
+    package static let listing = Listing(
+        QueueRows.columns, arranger: QueuePager(), creating: .declareQueue,
+        items: { state in state.monitor.queues.map { state.troubledQueues ?? $0 } },
+        ref: { .queue($0.id) }, unlisted: { .queue($0) },
+        totals: QueueRows.totals, export: QueueRows.export, words: queueWords,
+        rows: QueueRows.rows)
+
+    /// The running move of messages.
+    package var move: MoveUnderWay?
+    /// The queue whose detail was last requested.
+    private var requested: QueueID?
+
+    package init() {}
+
+    package static func freshness(_ state: any PanelContext) -> Freshness {
+        let monitor = state.monitor
+        guard let opened = state.queues.opened else { return Freshness(monitor.queues) }
+        // Until the open queue has been read by itself, its row in the list is shown.
+        let isRead = monitor.queue.value?.id == opened.id
+        var freshness = isRead ? Freshness(monitor.queue) : Freshness(monitor.queues)
+        freshness.error = monitor.queue.error
+        return freshness
+    }
+
+    package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
+        ObjectDetail(lines: QueuePane.lines(state.queuePane, state))
+    }
+
+    /// The parts that need no request of their own.
+    package static func preview(_ ref: ObjectRef, _ state: any PanelContext) -> Preview {
+        var detail = ObjectDetail()
+        let hasConsumers = state.targetRow?.queue.consumerDetails != nil
+        for pane in [QueuePane.consumers, .settings, .members, .messages] where pane != .consumers || hasConsumers {
+            detail.head(pane.title(state))
+            detail.lines += QueuePane.lines(pane, state)
+        }
+        return Preview(detail: detail, charts: charts(ref, state.monitor))
+    }
+
+    package static func request(_ ref: ObjectRef, _ state: any PanelContext) -> DetailTarget? {
+        let hasMembers = state.monitor.capabilities?.changesReplicas == true && state.knownQueue?.type == .quorum
+        return LinkConsumers.request(hasMembers ? .quorumQueue(ref.id) : .queue(ref.id), ref.id, state.monitor)
+    }
+
+    package static func charts(_ ref: ObjectRef, _ monitor: MonitorState) -> [TimeChart] {
+        QueueCharts.all(ref, monitor)
+    }
+
+    /// The list of queues is this panel already.
+    package static func relatedObjects(_ ref: ObjectRef, _ state: any PanelContext) -> RelatedObjects {
+        RelatedObjects()
+    }
+
+    package static func detailHeight(_ state: any PanelContext) -> Int { QueueDetailView.paneRows(state) }
+
+    package static func drawDetail(_ ref: ObjectRef, _ state: any PanelContext, _ canvas: inout Canvas) {
+        QueueDetailView.draw(ref, state, &canvas)
+    }
+
+    /// Requests the selected queue by itself once the selection rests: only that answer has its consumers.
+    package mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect] {
+        let wanted = state.queueToRead
+        let isResting = wanted == nil || state.isSelectionResting
+        guard wanted != requested, isResting else { return [] }
+        requested = wanted
+        return [.monitor(.select(wanted))]
+    }
+
+    package static func activity(_ state: any PanelContext) -> Activity? {
+        guard let move = state[Self.self].move else { return nil }
+        return Activity(
+            line: move.words(at: state.now, stopKey: state.keyName(of: .stopMove)),
+            onSwitch: .goesOn(line: move.words(at: state.now, stopKey: nil)),
+            stop: [change { $0.move?.isStopping = true }, .stop(.move)])
+    }
+}
+
+private func queueWords(_ state: any PanelContext) -> RowDescription? {
+    var words = state.targetWords
+    if let shortfall = state.monitor.counted?.shortfall { words?.more = shortfall }
+    return words
+}

@@ -1,0 +1,168 @@
+import WarrenChanges
+
+/// Changing the members of a quorum queue.
+extension Action {
+    static let addReplica = Action(
+        name: "add-replica", defaultKeys: ["+"], label: "add member",
+        description: "add a member of the queue on a node",
+        group: .change, isDangerous: true, needsSelection: true,
+        needs: [.memberChanges, .quorumQueue, .tag(.administrator), QueueCheck.hasMajority.need, .nodeWithoutMember],
+        naming: .target,
+        run: { state in
+            state.act(on: state.knownQueue) { queue in
+                let members = queue.members ?? []
+                let nodes = state.monitor.cluster.nodes.map(\.name).filter { !members.contains($0) }
+                let count = members.count
+                let warning = count % 2 == 1 ? "\(count + 1) members survive no more failures than \(count)." : nil
+                return state.chooseNode(among: nodes, "Add a member of \(queue.name)", verb: "Add", warning: warning) {
+                    .addReplica(queue.id, node: $0)
+                }
+            }
+        })
+
+    static let removeReplica = Action(
+        name: "remove-replica", defaultKeys: ["_"], label: "remove member",
+        description: "remove the member on a node",
+        group: .change, isDangerous: true, needsSelection: true,
+        needs: [.memberChanges, .quorumQueue, .tag(.administrator), .severalMembers, .removableMember], naming: .target,
+        run: { state in
+            state.act(on: state.knownQueue) { queue in
+                let nodes = state.removableMembers(of: queue)
+                return state.chooseNode(
+                    among: nodes, "Remove a member of \(queue.name)", verb: "Remove",
+                    warning: "With fewer members the queue survives fewer failures."
+                ) { .removeReplica(queue.id, node: $0) }
+            }
+        })
+
+    package static let transferLeader = Action(
+        name: "transfer-leader", defaultKeys: ["L"], label: "move leader",
+        description: "move the queue's leader to another member",
+        group: .change, isDangerous: true, needsSelection: true,
+        needs: [.leaderMoves, .quorumQueue, .tag(.administrator), .severalMembers, QueueCheck.hasMajority.need],
+        naming: .target,
+        run: { state in
+            state.act(on: state.knownQueue) { queue in
+                let nodes = (queue.members ?? []).filter { $0 != queue.leader }
+                return state.chooseNode(
+                    among: nodes, "Move the leader of \(queue.name)", verb: "Move",
+                    warning: "Confirms pause for a moment."
+                ) { .transferLeader(queue.id, to: $0) }
+            }
+        })
+}
+
+extension Precondition {
+    fileprivate static let memberChanges = Precondition.endpoint { endpoint, _ in
+        if endpoint.changesReplicas { return nil }
+        return endpoint.product == .rabbitMQ
+            ? "\(endpoint.productTitle) changes members with rabbitmq-queues grow and shrink; "
+                + "the console needs 3.13 or later"
+            : "\(endpoint.productTitle) has no quorum queues"
+    }
+
+    fileprivate static let leaderMoves = Precondition.endpoint { endpoint, state in
+        if endpoint.movesLeaders { return nil }
+        let title = endpoint.productTitle
+        return endpoint.spreadsLeaders
+            ? "\(title) cannot move one leader over HTTP; \(state.keyName(of: .rebalance)) in Nodes spreads them all"
+            : "\(title) has no quorum queues"
+    }
+
+    fileprivate static let quorumQueue = QueueCheck { queue, _ in
+        queue.type == .quorum ? nil : "only a quorum queue has members"
+    }.need
+
+    fileprivate static let nodeWithoutMember = QueueCheck { queue, state in
+        let members = queue.members ?? []
+        return state.monitor.cluster.nodes.allSatisfy { members.contains($0.name) }
+            ? "every node has a member already" : nil
+    }.need
+
+    fileprivate static let severalMembers = QueueCheck { queue, _ in
+        (queue.members ?? []).count > 1 ? nil : "the queue has only one member"
+    }.need
+
+    fileprivate static let removableMember = QueueCheck { queue, state in
+        state.removableMembers(of: queue).isEmpty
+            ? "too few members are up: the queue would lose its majority" : nil
+    }.need
+}
+
+extension Mutation {
+    /// Adds a member of a quorum queue on a node.
+    static func addReplica(_ id: QueueID, node: String) -> Mutation {
+        Mutation(
+            words: Words(
+                verb: "add member of", inProgress: "Adding a member of", noun: "queue", title: "\(id.name) on \(node)"),
+            target: id,
+            logged: ["node": .string(node)],
+            perform: { context throws(EndpointError) in
+                try await context.endpoint(as: (any ReplicaInspecting).self)
+                    .addReplica(vhost: id.vhost, queue: id.name, node: node)
+                return .accepted
+            }, evidence: .member(of: id, node: node, exists: true))
+    }
+
+    /// Removes the member on a node.
+    static func removeReplica(_ id: QueueID, node: String) -> Mutation {
+        Mutation(
+            words: Words(
+                verb: "remove member of", inProgress: "Removing the member of", noun: "queue",
+                title: "\(id.name) on \(node)"),
+            target: id,
+            logged: ["node": .string(node)],
+            refusal: { state in
+                // Other members may have gone down since the form was opened.
+                state.knownQueue.map(state.removableMembers)?.contains(node) == false
+                    ? "remove member: \(node) must stay, too few other members are up" : nil
+            },
+            perform: { context throws(EndpointError) in
+                try await context.endpoint(as: (any ReplicaInspecting).self)
+                    .removeReplica(vhost: id.vhost, queue: id.name, node: node)
+                return .accepted
+            }, evidence: .member(of: id, node: node, exists: false))
+    }
+
+    /// Moves a quorum queue's leader to the member on a node.
+    package static func transferLeader(_ id: QueueID, to node: String) -> Mutation {
+        Mutation(
+            words: Words(
+                verb: "move leader of", inProgress: "Moving the leader of", noun: "queue",
+                title: "\(id.name) to \(node)"),
+            target: id,
+            logged: ["node": .string(node)],
+            perform: { context throws(EndpointError) in
+                try await context.endpoint(as: (any ReplicaInspecting).self)
+                    .transferLeader(vhost: id.vhost, queue: id.name, to: node)
+                return .accepted
+            })
+    }
+}
+
+extension PanelContext {
+    /// Opens a form with a choice of nodes.
+    fileprivate func chooseNode(
+        among nodes: [String], _ title: String, verb: String, warning: String?,
+        make: @escaping @Sendable (String) -> Mutation
+    ) -> [PanelEffect] {
+        guard !nodes.isEmpty else { return [.refuse("\(title): no node is available.")] }
+        return [
+            .form(
+                Form(title, verb: verb, warning: warning, fields: [.choice(.node, nodes)], at: now) {
+                    make($0[.node].text)
+                })
+        ]
+    }
+
+    /// The members that can be removed: a majority of the others is up. Otherwise the queue would stop, and would
+    /// accept no new member either. Members that are down come first, the leader last.
+    fileprivate func removableMembers(of queue: QueueInfo) -> [String] {
+        let members = queue.members ?? []
+        let nodesDown = monitor.cluster.nodes.filter { !$0.isServing }.map(\.name)
+        let up = members.filter { queue.online?.contains($0) != false && !nodesDown.contains($0) }
+        func rank(_ member: String) -> Int { !up.contains(member) ? 0 : member == queue.leader ? 2 : 1 }
+        return members.filter { member in up.count { $0 != member } * 2 > members.count - 1 }
+            .sorted { (rank($0), $0) < (rank($1), $1) }
+    }
+}

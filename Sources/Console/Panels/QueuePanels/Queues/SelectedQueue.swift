@@ -1,0 +1,68 @@
+extension PanelContext {
+    /// The selected or open queue.
+    var targetQueue: QueueID? { target(as: ObjectRef.queue) }
+
+    /// The open or selected queue as it was last read: in the list, or by itself if that is newer or the queue is not
+    /// listed.
+    var knownQueue: QueueInfo? {
+        guard let id = targetQueue, var queue = readQueue(id) else { return nil }
+        queue.follow(replicas(of: id))
+        return queue
+    }
+
+    /// The same queue with its problems.
+    var targetRow: QueueRow? { knownQueue.map { QueueRow($0, QueueContext(self)) } }
+
+    /// The explanation of that queue.
+    var targetWords: RowDescription? { targetRow.map { RowDescription($0, replicas: replicas(of: $0.id)) } }
+
+    /// What the members of a quorum queue report; empty unless the queue is open.
+    private func replicas(of id: QueueID) -> [ReplicaStatus] {
+        monitor.detail.value.flatMap { $0.target == .quorumQueue(id) ? $0.replicas : nil } ?? []
+    }
+
+    /// The queue whose consumers the screen needs.
+    var queueToRead: QueueID? { targetQueue ?? targetStream }
+
+    /// The rows of the Queues panel that are on the screen.
+    package var queuesOnScreen: [QueueID] {
+        guard panel == .queues else { return [] }
+        let height = listLayout.rowCount
+        return list.opened.map { [$0.id] } ?? list.rows.dropFirst(list.top(height: height)).prefix(height).map(\.ref.id)
+    }
+
+    private func readQueue(_ id: QueueID) -> QueueInfo? {
+        let row = queues.selection?.id == id ? queues.selectedRow : queues.rows.first { $0.ref.id == id }
+        guard let detail = monitor.queue.value, detail.id == id else {
+            // The overview also shows queues that the list has filtered out, or has on another page.
+            guard row == nil, panel == .overview else { return row?.queue }
+            return queues.loaded.first { $0.ref.id == id }?.queue ?? monitor.counted?.offPage.first { $0.id == id }
+        }
+        if monitor.hasOnlyCounts(of: id) { return detail }
+        if let row, let (listed, detailed) = both(monitor.queues.sampledAt, monitor.queue.sampledAt), listed > detailed
+        {
+            return row.queue
+        }
+        return detail
+    }
+}
+
+extension QueueInfo {
+    /// Takes the members from their own state: RabbitMQ (4.3.6) still reports a leader that was removed.
+    fileprivate mutating func follow(_ replicas: [ReplicaStatus]) {
+        guard !replicas.isEmpty else { return }
+        self.members = replicas.map(\.node)
+        self.online = self.online?.filter { node in replicas.contains { $0.node == node && $0.isUp } }
+        self.leader = replicas.first { $0.state == "leader" }?.node ?? self.leader
+    }
+}
+
+extension PanelContext {
+    /// The queues with problems, from all pages; nil unless "only problems" lists those of many queues.
+    var troubledQueues: Page<QueueInfo>? {
+        guard queues.problemsOnly, let counted = monitor.counted, let page = monitor.queues.value else { return nil }
+        let loaded = Dictionary((counted.offPage + page.items).map { ($0.id, $0) }) { $1 }
+        let troubled = counted.counts.entries.filter { !problems[.queue($0.id)].isEmpty }
+        return counted.counts.entries.isEmpty ? nil : Page(whole: troubled.map { loaded[$0.id] ?? QueueInfo($0) })
+    }
+}

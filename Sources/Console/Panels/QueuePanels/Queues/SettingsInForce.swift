@@ -1,0 +1,117 @@
+import WarrenPattern
+
+/// The settings of a queue, one a line, each with its origin: an argument, a policy or an operator policy. A setting that
+/// has no effect says why, and so does a policy that matches the queue and does not apply.
+struct SettingsInForce {
+    private(set) var lines: [ObjectDetail.Line] = []
+
+    private struct Entry {
+        let name: String
+        let value: JSONValue
+        let origin: String
+        var ref: ObjectRef?
+        /// Why it has no effect; nil if it holds.
+        var flaw: String?
+    }
+
+    /// The settings of a queue, with the policies of its vhost as far as they are known.
+    init(_ queue: QueueInfo, _ policies: [PolicyInfo]) {
+        let entries = Self.arguments(of: queue) + Self.policySettings(of: queue, policies)
+        func widest(_ texts: [String]) -> Int { texts.reduce(0) { max($0, TextWidth.of($1)) } }
+        let (names, values) = (widest(entries.map(\.name)), min(24, widest(entries.map { "\($0.value)" })))
+        for entry in entries {
+            let cells = [
+                TextWidth.padRight(entry.name, names), TextWidth.padRight("\(entry.value)", values), entry.origin,
+            ]
+            lines.append(
+                .row(
+                    cells.joined(separator: "  "), entry.flaw == nil ? .text : .dim,
+                    entry.ref.map { ObjectDetail.Link(opens: $0) }))
+            if let flaw = entry.flaw { lines.append(.row("  ! no effect: \(flaw)", .warning, nil)) }
+        }
+        if queue.effectivePolicyDefinition == nil, !Self.policies(of: queue).isEmpty {
+            lines.append(
+                .row("\(Self.policies(of: queue)): the broker does not report the resulting settings", .dim, nil))
+        }
+        var budget = Pattern.Budget()
+        for policy in policies {
+            let link = ObjectDetail.Link(opens: policy.ref)
+            do throws(Pattern.LimitReached) {
+                for (_, miss) in try policy.misses(in: [queue], among: policies, budget: &budget) {
+                    let text = "policy \(policy.title) matches, but \(miss.words)"
+                    lines.append(miss.isSurprising ? .row("! " + text, .warning, link) : .row(text, .dim, link))
+                }
+            } catch {
+                lines.append(.row("! policy \(policy.title): \(error)", .warning, link))
+            }
+        }
+    }
+
+    /// The number of arguments and policy settings.
+    static func count(of queue: QueueInfo) -> Int {
+        queue.arguments.count + (queue.effectivePolicyDefinition?.count ?? 0)
+    }
+
+    private static func arguments(of queue: QueueInfo) -> [Entry] {
+        queue.arguments.sorted { $0.key < $1.key }.map { name, value in
+            var entry = Entry(name: name, value: value, origin: "argument")
+            if name.hasPrefix("x-") {
+                entry.flaw = flaw(of: String(name.dropFirst(2)), value, from: .argument, queue)
+            } else if [QueueType.classic, .quorum, .stream].contains(where: {
+                PolicyTable.rabbitMQ4.type($0, lacks: name)
+            }) {
+                entry.flaw = "the argument is called x-\(name)"
+            }
+            return entry
+        }
+    }
+
+    private static func policySettings(of queue: QueueInfo, _ policies: [PolicyInfo]) -> [Entry] {
+        let own = policies.first { !$0.isOperator && $0.holds(for: queue) }
+        let limiting = policies.first { $0.isOperator && $0.holds(for: queue) }
+        return (queue.effectivePolicyDefinition ?? [:]).sorted { $0.key < $1.key }.map { name, value in
+            let wanted = own?.definition[name]
+            var (origin, ref) = (Self.policies(of: queue), own?.ref)
+            if let limiting, wanted != value, limiting.definition[name] == value {
+                // The operator policy overrides the value of the other policy.
+                let instead = wanted.map { ", instead of \($0)" } ?? ""
+                (origin, ref) = ("operator policy \(limiting.name)\(instead)", limiting.ref)
+            } else if let own, wanted == value {
+                origin = "policy \(own.name)"
+            }
+            return Entry(
+                name: name, value: value, origin: origin, ref: ref, flaw: flaw(of: name, value, from: .policy, queue))
+        }
+    }
+
+    /// Why the value of a setting has no effect on a queue; nil if it holds.
+    private static func flaw(
+        of setting: String, _ value: JSONValue, from source: QueueRules.Source, _ queue: QueueInfo
+    ) -> String? {
+        let rules = QueueRules(queue)
+        // A queue without a type is one of LavinMQ, which has other rules.
+        if let type = queue.type, PolicyTable.rabbitMQ4.type(type, lacks: setting) {
+            return "a \(type) queue ignores it"
+        }
+        if rules.source(of: setting) != source, let holding = rules[setting], holding != value {
+            return "the \(source == .policy ? "argument" : "policy")'s \(holding) holds"
+        }
+        switch setting {
+        case "alternate-exchange": return "only an exchange has it"
+        case "overflow" where !rules.limitsLength && !rules.wantsAtLeastOnce: return "the queue has no length limit"
+        case "overflow" where value == "reject-publish-dlx" && !rules.refusesWhenFull:
+            return "a quorum queue drops its oldest messages instead"
+        case "dead-letter-routing-key", "dead-letter-strategy":
+            if rules.deadLetterExchange == nil { return "the queue has no dead-letter exchange" }
+            let isVoid = setting == "dead-letter-strategy" && rules.wantsAtLeastOnce && !rules.refusesWhenFull
+            return isVoid ? "it needs the overflow reject-publish" : nil
+        default: return nil
+        }
+    }
+
+    /// The names of the policies that apply to a queue.
+    static func policies(of queue: QueueInfo) -> String {
+        [queue.policy.map { "policy \($0)" }, queue.operatorPolicy.map { "operator policy \($0)" }]
+            .compactMap { $0 }.joined(separator: ", ")
+    }
+}

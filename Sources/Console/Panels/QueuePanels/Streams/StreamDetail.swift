@@ -1,0 +1,105 @@
+extension ObjectDetail {
+    /// The details of a stream. `consumers` come with the single queue, so they are nil until it was read.
+    init(_ stream: StreamInfo, first: FirstOffset?, consumers: [ConsumerInfo]?, _ state: any PanelContext) {
+        self.init()
+        needsWholeWidth = true
+        let queue = stream.queue
+        head("STREAM")
+        let note = queue.members == nil ? "" : "  (with stored offsets)"
+        add("messages", queue.messages.map { $0.grouped + note })
+        addOffsets(stream, first, state)
+        add("segments", stream.segments.map(\.grouped))
+        add("retention", stream.retention ?? "none")
+        addMembers(stream)
+        // The plugin's readers are among the queue's consumers too, with a channel that has no name.
+        addReaders(
+            stream.readers, others: consumers?.filter { stream.readers == nil || $0.channelDetails?.name != nil })
+        if let publishers = stream.publishers { add(publishers) }
+        if stream.readers == nil, state.monitor.capabilities?.product == .rabbitMQ {
+            lines.append(.row("Offsets of readers need the plugin rabbitmq_stream_management.", .dim, nil))
+        }
+        add(arguments: queue.arguments, "ARGUMENTS")
+        lines += [.empty, .row("→ the queue, with bindings and rates", .text, Link(opens: .queue(queue.id)))]
+    }
+
+    private mutating func addMembers(_ stream: StreamInfo) {
+        guard let members = stream.queue.members else { return add("members", String?.none) }
+        for (place, node) in members.enumerated() {
+            let isDown = stream.downMembers.contains(node)
+            let note = isDown ? " (down)" : node == stream.queue.leader ?? stream.queue.node ? " (leader)" : ""
+            add(place == 0 ? "members" : "", node + note, isDown ? .warning : .text)
+        }
+    }
+
+    private mutating func addOffsets(_ stream: StreamInfo, _ first: FirstOffset?, _ state: any PanelContext) {
+        var offset: Int?
+        switch first?.answer {
+        case (.success(let found?), let time)?:
+            offset = found
+            add("first offset", "\(found)  (read \(Figures.age(state.now - time)) ago)")
+        case (.success(nil), _)?: add("first offset", "the stream sent no message", .warning)
+        case (.failure(let error), _)?: add("first offset", error.message, .warning)
+        case nil where stream.queue.messages ?? 0 == 0: add("first offset", String?.none)
+        case nil: add("first offset", first == nil ? "\(state.keyName(of: .open)) reads it" : "reading …", .dim)
+        }
+        add("last committed offset", stream.lastOffset(first: offset))
+    }
+
+    private mutating func addReaders(_ readers: [StreamReader]?, others: [ConsumerInfo]?) {
+        head("READERS")
+        func row(_ name: String, _ offset: Int?, _ lag: Int?, _ note: String, _ client: ChannelDetails?) -> Line {
+            let figures = [offset.map { "\($0)" }, lag.map(\.grouped)]
+            let text = Self.columns(name, figures.map { $0 ?? Figures.notProvided }, note)
+            let connection = client?.connectionName ?? client?.name
+            return .row(text, .text, connection.map { Link(opens: .connection($0)) })
+        }
+        let rows =
+            (readers ?? []).sorted { ($1.lag ?? 0, $0.title) < ($0.lag ?? 0, $1.title) }.map { reader in
+                let note = reader.active == false ? ", waits for its turn" : reader.credits == 0 ? ", no credit" : ""
+                return row(
+                    reader.title, reader.offset, reader.lag, Self.title(reader.connection) + note, reader.connection)
+            }
+            + (others ?? []).map {
+                row($0.consumerTag, nil, nil, "\(Self.title($0.channelDetails)), offset not told", $0.channelDetails)
+            }
+        let heads = Self.columns("NAME", ["OFFSET", "LAG"], "CLIENT")
+        lines += [.row(rows.isEmpty ? others == nil ? "Loading …" : "none" : heads, .dim, nil)] + rows
+    }
+
+    private mutating func add(_ publishers: [StreamPublisher]) {
+        head("PUBLISHERS over the stream protocol")
+        lines.append(
+            .row(publishers.isEmpty ? "none" : Self.columns("NAME", ["SENT", "CONFIRMED"], "CLIENT"), .dim, nil))
+        for publisher in publishers {
+            let figures = [publisher.published, publisher.confirmed].map {
+                $0.map(\.grouped) ?? Figures.notProvided
+            }
+            let refused = publisher.errored.flatMap { $0 > 0 ? ", \($0.grouped) refused" : nil }
+            let text = Self.columns(
+                publisher.reference ?? "(no name)", figures, Self.title(publisher.connection) + (refused ?? ""))
+            let link = publisher.connection?.name.map { Link(opens: .connection($0)) }
+            lines.append(.row(text, refused == nil ? .text : .warning, link))
+        }
+    }
+
+    private static func title(_ client: ChannelDetails?) -> String { client?.clientTitle ?? Figures.notProvided }
+
+    private static func columns(_ name: String, _ figures: [String], _ note: String) -> String {
+        let cells = figures.map { TextWidth.padLeft($0, max(11, $0.count)) }
+        return ([TextWidth.padRight(name, 18)] + cells).joined(separator: " ") + "  " + note
+    }
+}
+
+extension StreamInfo {
+    /// The last offset that readers can get, with its source; nil if nothing tells it.
+    fileprivate func lastOffset(first: Int?) -> String? {
+        func sum(_ one: Int?, _ other: Int?) -> Int? {
+            guard let one, let other, case (let sum, false) = one.addingReportingOverflow(other) else { return nil }
+            return sum
+        }
+        if let count = queue.messages, count > 0, let last = sum(first, count - 1) {
+            return "about \(last)  (first offset + messages)"
+        }
+        return readers?.compactMap { sum($0.offset, $0.lag) }.max().map { "about \($0)  (a reader's offset + lag)" }
+    }
+}

@@ -1,0 +1,74 @@
+/// The columns and rows of the list of streams.
+enum StreamRows {
+    static let columns: [Column<StreamInfo>] = [
+        .field("name", "the stream's full name", text: \.queue.name).searched,
+        .field("vhost", "the vhost it is in", text: \.queue.vhost),
+        .name("STREAM", 20, "the stream's name", \.queue.name),
+        .count(
+            "MSGS", 6, 0, "the messages that it keeps, and on RabbitMQ the offsets that readers have stored",
+            \.queue.messages
+        ).field("messages", "the messages that it keeps"),
+        .number(
+            "IN/s", 6, 2, "messages published over AMQP per second; the stream protocol is not counted",
+            \.queue.messageStats?.publish?.rate),
+        .count("READERS", 8, 1, "its consumers, over AMQP or the stream protocol", \.queue.consumers)
+            .field("readers", "its consumers"),
+        .count("LAG", 6, 0, "the messages that its slowest reader over the stream protocol is behind", \.lag)
+            .field("lag", "how far its slowest reader is behind"),
+        .count("PUBS", 5, 4, "its publishers over the stream protocol", \.publishers?.count),
+        .count("SEGS", 5, 5, "its segment files; retention deletes whole segments", \.segments)
+            .field("segments", "its segment files"),
+        .count("MEMBERS", 8, 3, "its members that are up, of all", \.queue.online?.count)
+            .written { both($0.queue.online, $0.queue.members).map { "\($0.count)/\($1.count)" } }
+            .styled(.warning) { !$0.downMembers.isEmpty },
+        .text("RETENTION", 20, 6, "the age and the size above which old segments are deleted") {
+            $0.retention ?? "none"
+        },
+        .text("LEADER", 22, 7, "the node that writes it") { $0.queue.leader ?? $0.queue.node }.field("leader")
+            .from(120),
+    ]
+
+    static func row(_ stream: StreamInfo, showsVhost: Bool) -> Row<StreamInfo> {
+        let (words, role) = words(stream)
+        return Row(.stream(stream.queue.id), stream, showsVhost: showsVhost, words: words, role: role)
+    }
+
+    private static func words(_ stream: StreamInfo) -> (String, ThemeRole) {
+        let name = stream.queue.name
+        guard stream.downMembers.isEmpty else {
+            return ("\(name): no member runs on \(stream.downMembers.joined(separator: ", ")).", .warning)
+        }
+        let growth = stream.retention == nil ? " Without a limit of age or size it grows until the disk is full." : ""
+        guard let slowest = stream.readers?.max(by: { $0.lag ?? 0 < $1.lag ?? 0 }), let lag = slowest.lag, lag > 0
+        else {
+            return (
+                "\(name) keeps \(stream.queue.messages.map(stream.queue.streamCount) ?? "its messages").\(growth)", .dim
+            )
+        }
+        return ("\(name): the reader \(slowest.title) is \(Figures.messages(lag)) behind.\(growth)", .dim)
+    }
+}
+
+extension StreamInfo {
+    /// The lag of the slowest reader whose offset the broker tells.
+    var lag: Int? { readers?.compactMap(\.lag).max() }
+
+    var downMembers: [String] { (queue.members ?? []).filter { queue.online?.contains($0) == false } }
+
+    /// The limits of arguments and policy: "7D, 20G"; nil if there is none.
+    var retention: String? {
+        let limits = ["max-age", "max-length-bytes", "max-length"].flatMap { name in
+            // RabbitMQ's streams ignore `max-length`, but they always have members; LavinMQ's have none.
+            guard name != "max-length" || queue.members == nil else { return [String]() }
+            return [queue.arguments["x-\(name)"], queue.effectivePolicyDefinition?[name]].compactMap { value in
+                value.map { name == "max-length-bytes" ? Figures.bytes($0.integerValue) : "\($0)" }
+            }
+        }
+        return limits.isEmpty ? nil : limits.joined(separator: ", ")
+    }
+}
+
+extension StreamReader {
+    /// Its name, or else its address.
+    package var title: String { properties["name"]?.stringValue ?? connection?.clientTitle ?? Figures.notProvided }
+}

@@ -1,0 +1,71 @@
+package import Foundation
+import WarrenBasics
+package import WarrenManagementModel
+package import WarrenMessagesModel
+
+extension ActionRecord {
+    /// The sentence about a move that was killed. `shorten` can cut a long path, which would push the warning off a screen.
+    package func interruption(shortening shorten: (String) -> String = { $0 }) -> String {
+        let to = settings["to"].map { " to " + shorten("\($0)") } ?? ""
+        return
+            "\(action) \(name)\(to) was interrupted: up to \(MoveOrder.window.grouped) messages may be duplicated, at \(endpoint)"
+    }
+
+    /// Turns the record of a change that was sent into that of its end.
+    package mutating func end(with result: Result<MutationResult, EndpointError>, at time: Date) {
+        self.time = Self.text(of: time)
+        switch result {
+        case .success(let result):
+            outcome = .accepted
+            if !result.atRisk.isEmpty { atRisk = result.atRisk.map(\.clause) }
+            switch result {
+            case .removed(let count), .returned(let count, _): self.count = count
+            case .moved(let tally, _):
+                count = tally.moved
+                error = tally.problem
+            case .accepted, .compared, .published: break
+            }
+        case .failure(let failure):
+            outcome = failure.leavesResultUnknown ? .unknown : .failed
+            error = failure.message
+        }
+    }
+}
+
+extension ActionLog {
+    /// Logs a change of the command line before and after `run`, as the console logs its own. Nothing runs if the first line
+    /// cannot be written.
+    /// - Throws: The error of `run`, or that of the log.
+    package func record<Value>(
+        _ record: ActionRecord, result: (Value) -> MutationResult, _ run: () async throws -> Value
+    ) async throws -> Value {
+        try append(record)
+        let outcome: Result<Value, EndpointError>
+        do { outcome = .success(try await run()) } catch let error as EndpointError { outcome = .failure(error) }
+        var ended = record
+        ended.end(with: outcome.map(result), at: Date())
+        try append(ended)
+        return try outcome.get()
+    }
+
+    package func record(_ order: MoveOrder, at endpoint: String, _ run: () async throws -> MoveTally) async throws
+        -> MoveTally
+    {
+        let begin = ActionRecord(
+            action: order.verbs.plain, kind: "queue", target: order.from, settings: order.logged, endpoint: endpoint,
+            time: Date())
+        return try await record(begin, result: { .moved($0, by: order) }, run)
+    }
+
+    /// The directory for copies of a broker's messages. Each broker has its own, so that no copy is restored to another
+    /// one by mistake. `broker` is the name of its context, or its first address.
+    package func copies(of broker: String) -> String {
+        let name = broker.asFileName === broker ? broker : "\(broker.asFileName)-\(broker.stableHash)"
+        return file.deletingLastPathComponent().appending(path: "copies/\(name)").path(percentEncoded: false)
+    }
+
+    /// See ``RestoreFile/notes``.
+    package var restoreNotes: String {
+        file.deletingLastPathComponent().appending(path: "restores").path(percentEncoded: false)
+    }
+}

@@ -1,0 +1,33 @@
+import Foundation
+import WarrenBasics
+package import WarrenManagementModel
+
+extension DefinitionsComparison {
+    /// The differences under a head for each verdict, then the notes and the summary.
+    package var lines: [String] {
+        let heads = [
+            "An import would add:", "An import would change (here → source):",
+            "An import cannot change (here → source):",
+            "Only on this broker; an import leaves them:",
+        ]
+        let groups = heads.enumerated().flatMap { rank, head in
+            let lines = differences.filter { $0.verdict.label.rank == rank }.map { "  " + $0.line }
+            return lines.isEmpty ? [] : [head] + lines
+        }
+        return (groups + notes + [summary.capitalizedFirst + "."])
+    }
+
+    /// What an import sends, for the action log: a count for each kind.
+    package var logged: [String: JSONValue] {
+        Dictionary(grouping: differences.filter(\.isSent), by: \.item.id.kind.noun).mapValues { .integer($0.count) }
+    }
+
+    /// Imports the differences, with the two lines in the action log that the console writes for an import.
+    package func send(to endpoint: any Inspecting, log: ActionLog) async throws {
+        let target = ObjectID(vhost: request.vhost ?? "", name: request.source.name)
+        let record = ActionRecord(
+            action: "import", kind: "definitions", target: target, settings: logged, endpoint: endpoint.address,
+            time: Date())
+        try await log.record(record, result: { .accepted }) { try await send(to: endpoint) }
+    }
+}

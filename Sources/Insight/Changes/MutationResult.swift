@@ -1,0 +1,25 @@
+package import WarrenMessagesModel
+
+/// The result of a change.
+package enum MutationResult: Hashable, Sendable {
+    /// The broker accepted it.
+    case accepted
+    /// This number of messages was removed.
+    case removed(Int)
+    /// A message was published; whether any queue took it.
+    case published(routed: Bool)
+    /// Definitions were compared, perhaps after an import.
+    case compared(DefinitionsComparison)
+    /// This number of messages was read, and is back in its queue.
+    case returned(Int, atRisk: MessagesAtRisk? = nil)
+    /// Messages were moved or copied.
+    case moved(MoveTally, by: MoveOrder)
+
+    package var atRisk: [MessagesAtRisk] {
+        switch self {
+        case .returned(_, let atRisk): atRisk.map { [$0] } ?? []
+        case .moved(let tally, _): tally.atRisk
+        case .accepted, .removed, .published, .compared: []
+        }
+    }
+}

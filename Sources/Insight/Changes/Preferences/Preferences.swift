@@ -1,0 +1,40 @@
+package import WarrenDiagnosis
+import WarrenManagementModel
+
+/// What the user has chosen on the screen, and the next console starts with. Everything is kept by name, so that
+/// another version of Warren skips what it does not know.
+package struct Preferences: Hashable, Sendable, Codable {
+    package struct Order: Hashable, Sendable, Codable {
+        /// The title in the sort menu.
+        package var by: String
+        package var descending: Bool
+
+        package init(by: String, descending: Bool) { (self.by, self.descending) = (by, descending) }
+    }
+
+    package var theme: String?
+    /// The titles of the chosen columns from the left, by the name of the panel.
+    package var columns: [String: [String]]
+    /// The sort order, by the name of the panel.
+    package var orders: [String: Order]
+    /// The muted problems, by the name of the broker. Nil in the file of an earlier version.
+    package var mutes: [String: Mutes]?
+
+    package init(theme: String? = nil, columns: [String: [String]] = [:], orders: [String: Order] = [:]) {
+        (self.theme, self.columns, self.orders) = (theme, columns, orders)
+    }
+
+    /// Takes over only what differs between two other values, so that two consoles keep each other's choices.
+    package mutating func apply(changesFrom old: Preferences, to new: Preferences) {
+        if new.theme != old.theme { theme = new.theme }
+        for (broker, muted) in new.mutes ?? [:] {
+            var saved = mutes?[broker] ?? Mutes()
+            saved.apply(changesFrom: old.mutes?[broker] ?? Mutes(), to: muted)
+            mutes = [broker: saved].merging(mutes ?? [:]) { own, _ in own }
+        }
+        for panel in Set([old, new].flatMap { Array($0.columns.keys) + $0.orders.keys }) {
+            if new.columns[panel] != old.columns[panel] { columns[panel] = new.columns[panel] }
+            if new.orders[panel] != old.orders[panel] { orders[panel] = new.orders[panel] }
+        }
+    }
+}

@@ -1,0 +1,42 @@
+package import Foundation
+package import WarrenConfig
+import WarrenManagementModel
+
+/// Keeps the ``Preferences`` in `console.json`. The file is state: Warren never writes the user's configuration.
+package struct PreferencesFile: Sendable {
+    package let file: URL
+
+    package init(beside log: ActionLog) { file = log.file.deletingLastPathComponent().appending(path: "console.json") }
+
+    private var path: String { file.path(percentEncoded: false) }
+
+    /// The saved preferences; none if there is no file.
+    ///
+    /// - Throws: If the file cannot be read or is damaged.
+    package func load() throws(FileError) -> Preferences {
+        guard FileManager.default.fileExists(atPath: path) else { return Preferences() }
+        let text = try YAMLFile.text(of: file)
+        do {
+            return try JSONDecoder().decode(Preferences.self, from: Data(text.utf8))
+        } catch {
+            throw FileError(file: path, reason: "the file is damaged; your next choice replaces it")
+        }
+    }
+
+    /// Saves what has changed between two values, and keeps the rest of the file.
+    ///
+    /// - Throws: If the file cannot be written.
+    package func save(changesFrom old: Preferences, to new: Preferences) throws(FileError) {
+        // The console has reported a damaged file when it started.
+        var saved = (try? load()) ?? old
+        saved.apply(changesFrom: old, to: new)
+        do {
+            try FileManager.default.createDirectory(
+                at: file.deletingLastPathComponent(), withIntermediateDirectories: true,
+                attributes: [.posixPermissions: 0o700])
+            try Data(saved.printableJSON().utf8).write(to: file, options: .atomic)
+        } catch {
+            throw FileError(file: path, reason: error.systemReason)
+        }
+    }
+}

@@ -1,0 +1,69 @@
+import WarrenDiagnosis
+package import WarrenDrillModel
+import WarrenManagementModel
+
+/// A report as lines, for the panel and for `warren drill run
+extension DrillReport {
+    /// Its verdict, and how many experiments were skipped.
+    package var summary: String {
+        guard let verdict else { return "running, step \(max(1, checks.count))" }
+        let (skipped, held) = (checks.count { $0.verdict == .skipped }, checks.count { $0.verdict == .holds })
+        if verdict == .skipped, held > 0 { return "mostly skipped" }
+        return verdict.rawValue + (skipped > 0 && verdict == .holds ? ", \(skipped) skipped" : "")
+    }
+
+    /// How a line stands out. A step that is still running has no verdict.
+    package enum Tone { case plain, dim, verdict(Verdict?) }
+
+    /// Its experiments and problems in lines of some width. `wrap` breaks a text at a number of columns.
+    package func lines(width: Int, wrap: (String, Int) -> [String]) -> [(text: String, tone: Tone)] {
+        /// A text behind a label; further lines are indented as far.
+        func labelled(_ label: String, _ text: String, _ tone: Tone) -> [(text: String, tone: Tone)] {
+            wrap(text, max(10, width - label.count)).enumerated().map { place, line in
+                ((place == 0 ? label : String(repeating: " ", count: label.count)) + line, tone)
+            }
+        }
+        var lines: [(text: String, tone: Tone)] = []
+        for check in checks {
+            let word = check.verdict ?? (verdict == nil ? nil : .unfinished)
+            lines.append(("", .plain))
+            lines += labelled("", "\(word?.rawValue.uppercased() ?? "RUNNING"): \(check.claim)", .verdict(word))
+            if check.verdict != nil { lines += labelled("  did  ", check.did, .dim) }
+            lines += labelled(word == .skipped ? "  why  " : "  saw  ", check.saw, word == .skipped ? .dim : .plain)
+            for (place, line) in (check.table?.lines(width: width - 7) ?? []).enumerated() {
+                lines.append(("       " + line, place == 0 ? .dim : .plain))
+            }
+        }
+        for problem in problems { lines += [("", .plain)] + labelled("", problem, .verdict(.fails)) }
+        return lines
+    }
+}
+
+extension DrillReport.Table {
+    private static let maxBar = 40
+
+    /// The heads and the rows, with bars if there is room. Columns of numbers end at the right.
+    fileprivate func lines(width: Int) -> [String] {
+        let all = [heads] + rows
+        let columns = heads.indices.map { place -> [String] in
+            let cells = all.map { $0.dropFirst(place).first ?? "" }
+            let widest = cells.map(\.count).max() ?? 0
+            let isNumber = cells.dropFirst().allSatisfy { $0.allSatisfy { $0.isNumber || ",.× %".contains($0) } }
+            return cells.map { cell in
+                let gap = String(repeating: " ", count: widest - cell.count)
+                return isNumber ? gap + cell : cell + gap
+            }
+        }
+        let most = bars.max() ?? 0
+        return all.indices.map { row in
+            var line = columns.map { $0[row] }.joined(separator: "  ")
+            let room = min(Self.maxBar, width - line.count - 2)
+            if room >= 5, most > 0, bars.indices.contains(row - 1), bars[row - 1] > 0 {
+                line +=
+                    "  " + String(repeating: "▇", count: max(1, Int((bars[row - 1] / most * Double(room)).rounded())))
+            }
+            while line.last == " " { line.removeLast() }
+            return line
+        }
+    }
+}

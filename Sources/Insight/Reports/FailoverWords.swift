@@ -1,0 +1,99 @@
+import Foundation
+package import WarrenDiagnosis
+package import WarrenManagementModel
+package import WarrenMonitor
+
+/// The times and lengths of a failover, for its panel and for the report.
+package enum FailoverWords {
+    /// A span in up to seven cells: "84 ms", "1.23 s", "7.0 s", "2 min".
+    package static func span(_ milliseconds: Double) -> String {
+        let value = max(0, milliseconds)
+        switch value {
+        case ..<999.5: return "\(Int(value.rounded())) ms"
+        case ..<9_995: return hundredths(value / 1_000) + " s"
+        case ..<99_950: return tenths(value / 1_000) + " s"
+        default: return "\(Int(min(value / 60_000, 9_999).rounded())) min"
+        }
+    }
+
+    /// A span that still grows, so that its last digit is left out.
+    package static func lasting(_ milliseconds: Double) -> String {
+        milliseconds < 1_000 || milliseconds >= 99_950
+            ? span(milliseconds) + "…" : tenths(milliseconds / 1_000) + " s…"
+    }
+
+    /// The time after the incident, seconds: "+0.084", "-0.100", "+123.4".
+    package static func offset(_ milliseconds: Double, precision: Double) -> String {
+        let sign = milliseconds < 0 ? "-" : "+"
+        let value = abs(milliseconds)
+        if precision >= 100 || value >= 99_999 { return sign + tenths(min(value, 9e9) / 1_000) }
+        let whole = Int(value.rounded())
+        let rest = String(whole % 1_000)
+        return "\(sign)\(whole / 1_000).\(String(repeating: "0", count: 3 - rest.count))\(rest)"
+    }
+
+    /// The same for an event. An event seen by a poll happened earlier, so its time begins with "by".
+    package static func offset(_ line: FailoverTimeline.EventLine, precision: Double) -> String {
+        (line.event.notBefore == nil ? "" : "by ") + offset(line.offset, precision: precision)
+    }
+
+    /// The time of an incident: "11:02:14.000", or "between 11:02:12 and 11:02:14" if it is not known better.
+    package static func clock(of incident: Incident, _ timeline: FailoverTimeline, on clock: LocalClock) -> String {
+        guard incident.earliest < incident.at else { return clock.time(timeline.wallClock, decimals: 3) }
+        // Whole seconds: the first rounded down, the last up.
+        let first = (timeline.wallClock - (incident.at - incident.earliest) / 1_000).rounded(.down)
+        let last = timeline.wallClock.rounded(.up)
+        return "between \(clock.time(first)) and \(clock.time(last))"
+    }
+
+    package static func outage(_ line: FailoverTimeline.QueueLine) -> String {
+        switch line.outage {
+        case .ended(let from, let to): span(to - from)
+        case .lasting(let from, let to): lasting(to - from)
+        case .none: "no gap"
+        case .idle: "no confirms"
+        case .notMeasured: "–"
+        }
+    }
+
+    /// Whether a queue has a leader, or for how long it had none: "under 1.4 s", "over 12 s". For queues whose confirms
+    /// are not measured.
+    package static func leadership(_ line: FailoverTimeline.QueueLine) -> String {
+        if line.isLeaderUnknown, line.leader == nil || line.leaderlessTime != nil { return "unknown" }
+        return line.leaderlessTime.map { length(least: $0.least, most: $0.most) }
+            ?? (line.leader == nil ? "down" : "up")
+    }
+
+    /// A length between two bounds in milliseconds: "3.0–5.1 s", "under 1.4 s", "over 12 s", or "unknown".
+    package static func length(least: Double, most: Double?) -> String {
+        let from = seconds(least / 1_000, .down)
+        guard let to = most.map({ seconds($0 / 1_000, .up) }) else { return least < 100 ? "unknown" : "over \(from) s" }
+        return least < 100 ? "under \(to) s" : "\(from)–\(to) s"
+    }
+
+    /// For how long a queue was down, or has been: "6.2 s", "7.0 s…", and from polls "3.0–5.1 s". Nil if that is not known.
+    package static func downTime(_ line: FailoverTimeline.QueueLine, precision: Double) -> String? {
+        guard let time = line.downTime else { return nil }
+        guard let most = time.most else { return lasting(time.least) }
+        if precision < 100 { return span(most) }
+        return length(least: time.least, most: most)
+    }
+
+    /// Seconds in up to four cells, rounded up or down so that a bound stays correct.
+    private static func seconds(_ value: Double, _ rule: FloatingPointRoundingRule) -> String {
+        if value >= 9.9 { return "\(Int(min(value, 99_999).rounded(rule)))" }
+        let tenths = Int((max(0, value) * 10).rounded(rule))
+        return "\(tenths / 10).\(tenths % 10)"
+    }
+
+    private static func tenths(_ value: Double) -> String {
+        let whole = Int((value * 10).rounded())
+        return "\(whole / 10).\(whole % 10)"
+    }
+
+    private static func hundredths(_ value: Double) -> String {
+        let whole = Int((value * 100).rounded())
+        let rest = whole % 100
+        return "\(whole / 100).\(rest < 10 ? "0" : "")\(rest)"
+    }
+}

@@ -1,0 +1,34 @@
+package import WarrenDiagnosis
+import WarrenManagementModel
+package import WarrenMonitor
+import WarrenPattern
+
+/// Decides which problems of a broker are muted: those that the user has muted, and the losses of `lossy_queues`.
+package struct Muting {
+    /// What a queue that is meant to lose messages may do.
+    private static let ofLossyQueues: Set<Problem.Kind> = [.queueFull, .messagesExpire, .noConsumer]
+
+    private let mutes: Mutes
+    private let lossyQueues: [Glob]
+    /// Seconds since 1970.
+    private let now: Double
+
+    package init(_ mutes: Mutes?, lossyQueues: [String], _ monitor: MonitorState) {
+        (self.mutes, self.lossyQueues) = (mutes ?? Mutes(), lossyQueues.map { Glob($0) })
+        now = monitor.wallClock + monitor.time / .seconds(1)
+    }
+
+    /// Until when a problem is muted, in seconds since 1970: infinity for good, and nil if it is not muted.
+    package func end(of problem: Problem) -> Double? {
+        isConfigured(problem) ? .infinity : mutes.mute(of: problem, at: now).map { $0.until ?? .infinity }
+    }
+
+    /// Whether it is the configuration that mutes a problem, so that no key can undo that.
+    package func isConfigured(_ problem: Problem) -> Bool {
+        Self.ofLossyQueues.contains(problem.kind) && lossyQueues.contains { $0.matches(problem.subject.name) }
+    }
+
+    package func verdict(_ log: ProblemLog, vhost: String?) -> Verdict {
+        Verdict(log, vhost: vhost) { end(of: $0) != nil }
+    }
+}

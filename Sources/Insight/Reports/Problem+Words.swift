@@ -1,0 +1,33 @@
+import WarrenBasics
+package import WarrenDiagnosis
+import WarrenManagementModel
+
+extension Problem {
+    /// The name of its subject. A user or a virtual host would not be recognized by that alone.
+    package var title: String {
+        ([.user, .vhost].contains(subject.type) ? subject.type.rawValue + " " : "") + subject.title
+    }
+
+    /// "orders: no consumer: 12 ready."
+    package var sentence: String { (subject == .broker ? "" : "\(title): ") + cause.summary + "." }
+
+    /// How long it has lasted at a time of the monitor: "2m", or ">2m" if it was there before the evidence begins. Nil if
+    /// nothing is known.
+    package func age(at time: Duration) -> String? {
+        let age = time - .seconds(min(max(begin, -1e10), 1e10))
+        return age < .seconds(1) ? isBeginKnown ? "now" : nil : (isBeginKnown ? "" : ">") + Figures.wholeAge(age)
+    }
+}
+
+extension Verdict {
+    /// "1 critical" and "2 warnings", without those that are 0.
+    package func counts(where isCounted: (Line) -> Bool = { _ in true }) -> [(
+        count: Int, text: String, severity: Problem.Severity
+    )] {
+        let severities = alarms.filter(isCounted).map(\.severity)
+        let (critical, warnings) = (severities.count { $0 == .critical }, severities.count { $0 == .warning })
+        return [
+            (critical, "\(critical.grouped) critical", .critical), (warnings, warnings.counting("warning"), .warning),
+        ].filter { $0.0 > 0 }
+    }
+}

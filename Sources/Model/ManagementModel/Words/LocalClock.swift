@@ -1,0 +1,26 @@
+import Foundation
+
+/// Writes times as the user's clock shows them. Times are seconds since 1970.
+package struct LocalClock: Hashable, Sendable {
+    /// How far the clock is ahead of UTC.
+    package let offset: Duration
+
+    package init(offset: Duration) { self.offset = offset }
+
+    /// "11:02:14", or with up to three decimals "11:02:14.000". Empty for a time that is no finite number.
+    package func time(_ seconds: Double, decimals: Int = 0) -> String {
+        let shifted = seconds + offset / .seconds(1)
+        guard shifted.isFinite, abs(shifted) < 1e13 else { return "" }
+        let day = 86_400_000
+        let time = ((Int((shifted * 1_000).rounded()) % day) + day) % day
+        let parts = [time / 3_600_000, time / 60_000 % 60, time / 1_000 % 60].map { String(100 + $0).dropFirst() }
+        let fraction = decimals == 0 ? "" : "." + String(1_000 + time % 1_000).dropFirst().prefix(decimals)
+        return parts.joined(separator: ":") + fraction
+    }
+
+    /// The month, the day and the time: "12-28 11:02:14".
+    package func dayAndTime(_ seconds: Double, decimals: Int = 0) -> String {
+        let date = Date(timeIntervalSince1970: min(max(seconds, 0), 1e11) + offset / .seconds(1))
+        return date.formatted(.iso8601.month().day()) + " " + time(seconds, decimals: decimals)
+    }
+}

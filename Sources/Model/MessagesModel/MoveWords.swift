@@ -1,0 +1,106 @@
+package import WarrenManagementModel
+
+extension MoveOrder.Target {
+    /// The target as text.
+    package var words: String {
+        switch self {
+        case .queue(let name): name
+        case .exchange(let name): "exchange \(name.isEmpty ? "(default)" : name)"
+        case .origin: "their origin"
+        case .file(let path): path
+        case .nowhere: "nowhere"
+        }
+    }
+}
+
+extension MoveOrder {
+    /// "move from" and "moving".
+    package var verbs: (plain: String, inProgress: String) {
+        if isRestore { return ("restore to", "restoring") }
+        if publishes { return keeps ? ("copy from", "copying") : ("move from", "moving") }
+        return target == .nowhere ? ("drop from", "dropping from") : ("save from", "saving")
+    }
+
+    /// What it does, as a sentence.
+    package var summary: String {
+        if case .file(let file) = source {
+            return "The messages of \(file.path) are published to the end of the queue. The file stays."
+        }
+        let which =
+            source != .queue
+            ? count.counting("message")
+            : count == Self.all ? "the ready messages" : "up to \(count.counting("message"))"
+        let filter = selection.isEmpty ? "" : " with \(selection.text)"
+        if target == .origin, !keeps {
+            return "Send \(source == .queue ? which : "up to \(which)")\(filter) back to where they failed."
+        }
+        let verb = keeps ? "Copy" : "Move"
+        return "\(verb) \(which)\(filter) to \(target.words)."
+    }
+
+    /// Whether the words about it name the target besides the queue.
+    package var namesTarget: Bool { !isRestore && target != .nowhere }
+}
+
+extension MoveTally {
+    /// The result of the move, as the end of a sentence.
+    package func words(_ order: MoveOrder) -> String {
+        let done =
+            switch order.target {
+            case .nowhere: "dropped"
+            case .file: order.keeps ? "saved" : "saved and removed"
+            case _ where order.isRestore: "restored"
+            case _ where order.body != nil:
+                "published with the new body" + (order.keeps || moved == 0 ? "" : "; the original is removed")
+            default: order.keeps ? "copied" : "moved"
+            }
+        var parts = ["\(moved.counting("message")) \(done)"]
+        if isEstimate {
+            parts = [moved > 0 ? "about \(parts[0]) by a shovel" : "done by a shovel; no count is available yet"]
+            parts.append("their routing key is now \(order.target.words)")
+        }
+        if let firstLine, firstLine > 1 { parts[0] += " from line \(firstLine) on" }
+        if !destinations.isEmpty {
+            // What follows matters more, and a long list would push it off the screen.
+            let list =
+                destinations.count > 3
+                ? ["to \(destinations.count.grouped) queues"] : MoveNotice.destinations(destinations)
+            parts[0] += " (\(list.joined(separator: ", ")))"
+        }
+        parts += StayReason.allCases.compactMap { reason in staying[reason].map(reason.clause(count:)) }
+        if beyondLimit > 0 {
+            let limit = HoldStatus.maxMessages.grouped
+            parts.append("\(beyondLimit.grouped) were not looked at: no more than \(limit) or 64 MiB are held")
+            if !order.selection.isEmpty {
+                parts.append("to search all of them, use 'warren messages save --take' and then 'restore --only'")
+            }
+        }
+        if unsure > 0 { parts.append("up to \(unsure.grouped) may be duplicated") }
+        parts += atRisk.map(\.clause)
+        if let problem { parts.append(problem) }
+        if let nextLine { parts.append("the same restore goes on at line \(nextLine)") }
+        if moved == 0, !isEstimate, parts.count == 1 {
+            parts.append(
+                order.isRestore
+                    ? "the file has none"
+                    : order.selection.isEmpty ? "the queue has no ready message" : "no message passes the filter")
+        }
+        return parts.joined(separator: "; ")
+    }
+
+    /// Whether every message that was meant has gone.
+    package var isComplete: Bool {
+        problem == nil && unsure + beyondLimit == 0 && staying.keys.allSatisfy { $0 == .unselected } && nextLine == nil
+    }
+}
+
+extension MoveOrder {
+    /// The settings of the order, for the action log.
+    package var logged: [String: JSONValue] {
+        var logged: [String: JSONValue] = ["count": count == Self.all ? "all" : .integer(count)]
+        if case .file(let file) = source { logged["from"] = .string(file.path) }
+        if target != .nowhere { logged["keeps"] = .bool(keeps) }
+        if namesTarget { logged["to"] = .string(target.words) }
+        return logged
+    }
+}

@@ -1,0 +1,35 @@
+import WarrenAMQPClient
+import WarrenConfig
+import WarrenConsoleApp
+import WarrenDrills
+import WarrenManagementClient
+import WarrenMessages
+import WarrenRemote
+
+extension RemoteTarget {
+    /// The broker for the console. `display` has the options that hold for every broker.
+    func broker(_ display: DisplayOptions) throws -> ConsoleBroker {
+        var settings = try display.settings(theme: context?.theme)
+        settings.context = context.map(ContextLabel.init)
+        settings.lock = lock
+        settings.isReadOnly = settings.isReadOnly || context?.isReadOnly == true
+        settings.allowsCopies = context?.allowsCopies ?? true
+        settings.queues.vhost = context?.vhost
+        settings.diagnosis.patience = display.patience ?? context?.patience ?? settings.diagnosis.patience
+        settings.amqpAddress = amqp.describe
+        let mover = MessageMover(fallback: ShovelMover(endpoints: endpoints), origin: origin, addresses: amqp.find)
+        let proven: ProvenAddresses = { vhost throws(EndpointError) in try await prove(mover, in: vhost) }
+        let probe = ConfirmProbe { vhost throws(EndpointError) in
+            let found = try await amqp.findAll()
+            let all = MessageMover(origin: origin) { () throws(EndpointError) in found.map(\.address) }
+            return zip(found, try await prove(all, in: vhost)).map { ($0.node ?? $1.description, $1) }
+        }
+        settings.probeName = ConfirmProbe.name()
+        var broker = ConsoleBroker(
+            endpoints: endpoints, settings: settings, interval: display.interval ?? context?.refresh ?? .seconds(1),
+            mover: mover, probe: probe,
+            drills: BrokerDrills(management: endpoints, vhost: context?.vhost, addresses: proven))
+        broker.tunnel = tunnel
+        return broker
+    }
+}
