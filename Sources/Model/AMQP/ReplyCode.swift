@@ -1,5 +1,5 @@
 /// Reply codes of AMQP 0-9-1 (§1.2) with RabbitMQ's names and severities.
-package enum ReplyCode: UInt16, Hashable, Sendable, CaseIterable {
+public enum ReplyCode: UInt16, Hashable, Sendable, CaseIterable {
     /// All is well.
     case success = 200
     /// A message was too large.
@@ -40,7 +40,7 @@ package enum ReplyCode: UInt16, Hashable, Sendable, CaseIterable {
     case internalError = 541
 
     /// The name that begins a reply text.
-    package var name: String {
+    public var name: String {
         switch self {
         case .success: "REPLY_SUCCESS"
         case .contentTooLarge: "CONTENT_TOO_LARGE"
@@ -65,7 +65,7 @@ package enum ReplyCode: UInt16, Hashable, Sendable, CaseIterable {
     }
 
     /// Whether the error closes the whole connection instead of only the channel.
-    package var closesConnection: Bool {
+    public var closesConnection: Bool {
         switch self {
         case .success, .contentTooLarge, .noRoute, .noConsumers, .accessRefused, .notFound, .resourceLocked,
             .preconditionFailed:

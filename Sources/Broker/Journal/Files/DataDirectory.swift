@@ -7,18 +7,18 @@ internal import WarrenPOSIX
 ///     00000001.journal  segments by number
 ///     prepared          room for the next segment, filled with zeros
 ///     incarnation       only of a cluster member: the number of its last start
-package final class DataDirectory: Sendable {
+public final class DataDirectory: Sendable {
     /// The version of the format that this program writes and reads.
-    package static let format = 6
+    public static let format = 6
 
     /// Where it is.
-    package let path: String
+    public let path: String
     private let lock: Int32
 
     /// Opens a directory for this process alone, and makes it if there is none: a single node's or, if `isMember`, a
     /// cluster member's.
     /// - Throws: If the directory cannot be used, is in use, was written by a newer program, or is of the other kind.
-    package init(path: String, isMember: Bool = false) throws(StorageError) {
+    public init(path: String, isMember: Bool = false) throws(StorageError) {
         self.path = path
         if isMember { try Self.checkIsMember(path) } else { try Self.checkIsAlone(path) }
         try Self.make(path)
@@ -96,6 +96,7 @@ package final class DataDirectory: Sendable {
         return Int(clamping: UInt64(figures.f_bavail) &* UInt64(figures.f_frsize))
     }
 
+    /// The file of a segment.
     func file(of segment: UInt64) -> String { Self.file(of: segment, in: path) }
 
     private static func file(of segment: UInt64, in path: String) -> String {
@@ -147,17 +148,17 @@ package final class DataDirectory: Sendable {
     }
 
     /// How far reading has come.
-    package struct Progress: Hashable, Sendable {
+    public struct Progress: Hashable, Sendable {
         /// Segments read.
-        package var segments: Int
+        public var segments: Int
         /// Segments there are.
-        package var total: Int
+        public var total: Int
     }
 
     /// Reads the whole journal, oldest records first, and cuts off an incomplete batch at its end, so that the journal
     /// can go on. All that was read is on the disk afterwards. Throws if bytes are damaged, with their place; `salvages`
     /// leaves them out instead.
-    package func recover(
+    public func recover(
         salvages: Bool = false, progress: (Progress) -> Void = { _ in }, _ visit: (JournalRecord) -> Void
     ) throws(StorageError) -> RecoveredJournal {
         var reader = JournalReader(salvages: salvages)
@@ -212,7 +213,7 @@ package final class DataDirectory: Sendable {
     }
 
     /// The error message for a lost journal.
-    package var isGone: StorageError {
+    public var isGone: StorageError {
         StorageError(
             "\(path) holds no journal, though the rest of the cluster has been used. Restore it from a copy, or start with "
                 + "--salvage: the node begins anew with what was agreed upon, and without what was in classic queues on it."

@@ -3,37 +3,37 @@
 /// The loop appends during a tick and flushes at its end. While one batch is being written the next gathers, so that
 /// one sync serves every queue, channel and transaction that came meanwhile. To wait for durability, remember
 /// ``appended`` and wait until ``durable`` reaches it.
-package struct Journal {
+public struct Journal {
     /// How much a segment holds, at least, before the next one is begun.
-    package static let segmentBytes = 32 << 20
+    public static let segmentBytes = 32 << 20
 
     private let storage: any Storage
     private let segmentLimit: Int
     /// Whether records are kept: where they are not, nothing need be appended.
-    package let keepsBytes: Bool
+    public let keepsBytes: Bool
     /// The position behind the last record.
-    package private(set) var appended: JournalPosition
+    public private(set) var appended: JournalPosition
     /// The position up to which all records are durable.
-    package private(set) var durable: JournalPosition
+    public private(set) var durable: JournalPosition
     /// The segment of the last record, and the offset in it at which the next batch begins.
-    package private(set) var segment: UInt64
+    public private(set) var segment: UInt64
     private var offset = 0
     private var sequence: UInt64
     private var gathering = JournalBatch()
     private var spare: JournalBatch? = JournalBatch()
     private var isWriting = false
     /// The location of the last record.
-    package private(set) var location = JournalLocation.none
+    public private(set) var location = JournalLocation.none
     /// Every record before this one has been written, so that it can be read back.
-    package private(set) var readable = JournalLocation.none
+    public private(set) var readable = JournalLocation.none
     private var handedEnd = JournalLocation.none
     /// The error after which nothing is written any more.
-    package private(set) var failure: StorageError?
+    public private(set) var failure: StorageError?
     /// Bytes of all segments that have not been removed, in the order of their numbers.
-    package private(set) var segmentSizes: [SegmentSize] = []
+    public private(set) var segmentSizes: [SegmentSize] = []
 
     /// Continues the journal that was recovered from its storage, or begins a new one.
-    package init(
+    public init(
         storage: any Storage, after recovered: RecoveredJournal = RecoveredJournal(),
         segmentLimit: Int = Journal.segmentBytes
     ) {
@@ -53,7 +53,7 @@ package struct Journal {
     /// Adds a record to ``segment`` and returns the memory for its payload, valid until the next record is added. Only
     /// if ``keepsBytes``.
     @inline(__always)
-    package mutating func append(kind: UInt8, byteCount: Int) -> UnsafeMutableRawPointer {
+    public mutating func append(kind: UInt8, byteCount: Int) -> UnsafeMutableRawPointer {
         if gathering.isEmpty { beginBatch() }
         let before = gathering.byteCount
         location = JournalLocation(segment: segment, offset: offset &+ before)
@@ -63,7 +63,7 @@ package struct Journal {
     }
 
     /// The segment that the next record will go to.
-    package mutating func openSegment() -> UInt64 {
+    public mutating func openSegment() -> UInt64 {
         if gathering.isEmpty, offset >= segmentLimit {
             segment += 1
             offset = 0
@@ -78,25 +78,25 @@ package struct Journal {
     }
 
     /// Counts bytes without keeping them, so that confirms still wait for the storage's answer.
-    package mutating func pass(byteCount: Int) {
+    public mutating func pass(byteCount: Int) {
         appended = JournalPosition(appended.rawValue + UInt64(max(byteCount, 1)))
     }
 
     /// Whether something waits to be handed to the storage.
-    package var hasUnwritten: Bool { !isWriting && failure == nil && written < appended }
+    public var hasUnwritten: Bool { !isWriting && failure == nil && written < appended }
     /// Memory of records that the storage has not written yet, in bytes.
-    package var pendingBytes: Int {
+    public var pendingBytes: Int {
         (gathering.isEmpty ? 0 : gathering.byteCount) + (isWriting && keepsBytes ? handedBytes : 0)
     }
     private var handedBytes = 0
     /// Whether something is being written or waits to be.
-    package var isBusy: Bool { failure == nil && (isWriting || durable < appended) }
+    public var isBusy: Bool { failure == nil && (isWriting || durable < appended) }
     /// Everything up to here is durable or on its way to the storage.
-    package var written: JournalPosition { isWriting ? handedOver : durable }
+    public var written: JournalPosition { isWriting ? handedOver : durable }
     private var handedOver = JournalPosition.zero
 
     /// The batch to hand to the storage: nil while one is under way or nothing has been appended.
-    package mutating func beginFlush() -> (storage: any Storage, batch: JournalBatch)? {
+    public mutating func beginFlush() -> (storage: any Storage, batch: JournalBatch)? {
         guard hasUnwritten else { return nil }
         isWriting = true
         handedOver = appended
@@ -118,7 +118,7 @@ package struct Journal {
     }
 
     /// Takes the storage's answer for the batch that was under way.
-    package mutating func completed(_ batch: JournalBatch, _ error: StorageError?) {
+    public mutating func completed(_ batch: JournalBatch, _ error: StorageError?) {
         isWriting = false
         batch.reset()
         spare = batch
@@ -131,7 +131,7 @@ package struct Journal {
     }
 
     /// Removes the oldest segments, up to and including `last`.
-    package mutating func removeSegments(through last: UInt64) {
+    public mutating func removeSegments(through last: UInt64) {
         while let oldest = segmentSizes.first, oldest.segment <= last, oldest.segment < segment {
             segmentSizes.removeFirst()
             storage.remove(segment: oldest.segment)
@@ -139,5 +139,5 @@ package struct Journal {
     }
 
     /// Bytes in all segments.
-    package var byteCount: Int { segmentSizes.reduce(0) { $0 + $1.bytes } }
+    public var byteCount: Int { segmentSizes.reduce(0) { $0 + $1.bytes } }
 }

@@ -1,6 +1,6 @@
 /// Records that are written in one go and become durable together: a `BatchHeader`, then each record behind its
 /// `RecordHeader`. The loop fills a batch and hands it to the thread that writes it.
-package final class JournalBatch: @unchecked Sendable {
+public final class JournalBatch: @unchecked Sendable {
     static let firstCapacity = 1 << 16
     /// No record is longer, not even one with the largest message.
     static let maxRecordBytes = 1 << 30
@@ -8,17 +8,17 @@ package final class JournalBatch: @unchecked Sendable {
     @exclusivity(unchecked) private(set) var memory: UnsafeMutableRawPointer
     @exclusivity(unchecked) private var capacity: Int
     /// Bytes in use, the header included.
-    @exclusivity(unchecked) package private(set) var byteCount = BatchHeader.byteCount
+    @exclusivity(unchecked) public private(set) var byteCount = BatchHeader.byteCount
 
     /// Records added since the batch was empty.
-    @exclusivity(unchecked) package private(set) var recordCount = 0
+    @exclusivity(unchecked) public private(set) var recordCount = 0
 
     /// The number of the segment that the batch is written to.
-    package internal(set) var segment: UInt64 = 0
+    public internal(set) var segment: UInt64 = 0
     /// Where the batch begins in its segment.
-    package internal(set) var offset = 0
+    public internal(set) var offset = 0
     /// The journal's position behind the batch.
-    package internal(set) var end = JournalPosition.zero
+    public internal(set) var end = JournalPosition.zero
 
     init() {
         capacity = Self.firstCapacity
@@ -30,7 +30,7 @@ package final class JournalBatch: @unchecked Sendable {
     var isEmpty: Bool { recordCount == 0 }
 
     /// The bytes to write, after `seal`.
-    package var bytes: UnsafeRawBufferPointer { UnsafeRawBufferPointer(start: memory, count: byteCount) }
+    public var bytes: UnsafeRawBufferPointer { UnsafeRawBufferPointer(start: memory, count: byteCount) }
 
     /// Adds a record and returns the memory for its payload, valid until the next record is added.
     @inline(__always)
@@ -68,7 +68,7 @@ package final class JournalBatch: @unchecked Sendable {
     }
 
     /// Adds the checksums. The thread that writes the batch does this, to save the loop the time.
-    package func seal() {
+    public func seal() {
         let (memory, bytes) = (memory, bytes)
         var place = BatchHeader.byteCount
         while var record = RecordHeader(bytes, at: place) {

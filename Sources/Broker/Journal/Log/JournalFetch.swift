@@ -4,22 +4,22 @@ internal import CWarrenJournal
 ///
 /// The loop makes the request. The storage carries it out on a thread of its own, in as few reads as the locations
 /// allow, and hands the same object back. Each payload is checked against the checksum in its record's header.
-package final class JournalFetch: @unchecked Sendable {
+public final class JournalFetch: @unchecked Sendable {
     /// Records so close to each other are read in one go, together with what lies between them.
     static let gapBytes = 8192
     /// Most bytes in one read; a single record may be longer.
     static let spanBytes = 4 << 20
 
     /// One record.
-    package struct Piece: Sendable {
+    public struct Piece: Sendable {
         /// Where it lies.
-        package let location: JournalLocation
+        public let location: JournalLocation
         /// About how many bytes its payload has; a wrong guess costs a second read.
-        package let expectedBytes: Int
+        public let expectedBytes: Int
         fileprivate var found: Found?
 
         /// A record at a location.
-        package init(at location: JournalLocation, expectedBytes: Int) {
+        public init(at location: JournalLocation, expectedBytes: Int) {
             self.location = location
             self.expectedBytes = max(0, expectedBytes)
         }
@@ -31,15 +31,15 @@ package final class JournalFetch: @unchecked Sendable {
     }
 
     /// The requested records, in any order.
-    package private(set) var pieces: [Piece]
+    public private(set) var pieces: [Piece]
     private var buffers: [[UInt8]] = []
 
     /// A fetch of some records.
-    package init(_ pieces: [Piece]) { self.pieces = pieces }
+    public init(_ pieces: [Piece]) { self.pieces = pieces }
 
     /// Reads all records. `read` fills a buffer from an offset in a segment and returns the number of bytes read;
     /// `describe` makes an error message of damage.
-    package func carryOut(
+    public func carryOut(
         _ read: (_ segment: UInt64, _ offset: Int, UnsafeMutableRawBufferPointer) throws(StorageError) -> Int,
         describe: (JournalDamage) -> StorageError
     ) {
@@ -136,7 +136,7 @@ package final class JournalFetch: @unchecked Sendable {
 
     /// Calls `body` with a record's kind and payload, valid during the call.
     /// - Throws: If the record could not be read.
-    package func withRecord<Value>(
+    public func withRecord<Value>(
         _ index: Int, _ body: (JournalRecord) -> Value
     ) throws(StorageError) -> Value {
         switch pieces[index].found {

@@ -3,33 +3,33 @@
 /// A location is an address, not an identity. Code that keeps one must also keep the segment from being removed, and
 /// must change the location when compaction moves the record. Locations grow in the order of the log.
 @frozen
-package struct JournalLocation: Hashable, Comparable, BitwiseCopyable, Sendable {
+public struct JournalLocation: Hashable, Comparable, BitwiseCopyable, Sendable {
     /// The segment's number in the upper 32 bits, the byte in the lower; 0 is no place.
-    package let rawValue: UInt64
+    public let rawValue: UInt64
 
     /// The location that a raw value stands for.
     @inlinable
-    package init(rawValue: UInt64) { self.rawValue = rawValue }
+    public init(rawValue: UInt64) { self.rawValue = rawValue }
 
     /// The location of a byte in a segment. Offsets stay below 4 GiB, because publishers are not read while much waits
     /// for the disk.
     @inlinable
-    package init(segment: UInt64, offset: Int) {
+    public init(segment: UInt64, offset: Int) {
         rawValue = segment << 32 | UInt64(truncatingIfNeeded: offset) & 0xFFFF_FFFF
     }
 
     /// No place: segments are numbered from 1.
-    package static let none = JournalLocation(rawValue: 0)
+    public static let none = JournalLocation(rawValue: 0)
 
     /// Number of the segment.
     @inlinable
-    package var segment: UInt64 { rawValue >> 32 }
+    public var segment: UInt64 { rawValue >> 32 }
 
     /// Byte in the segment at which the record's header begins.
     @inlinable
-    package var offset: Int { Int(truncatingIfNeeded: rawValue & 0xFFFF_FFFF) }
+    public var offset: Int { Int(truncatingIfNeeded: rawValue & 0xFFFF_FFFF) }
 
     /// Earlier in the log is smaller.
     @inlinable
-    package static func < (left: JournalLocation, right: JournalLocation) -> Bool { left.rawValue < right.rawValue }
+    public static func < (left: JournalLocation, right: JournalLocation) -> Bool { left.rawValue < right.rawValue }
 }

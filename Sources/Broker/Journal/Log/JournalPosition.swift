@@ -1,18 +1,18 @@
 /// A position in a node's journal: the bytes written since the journal began. Positions only grow, even over restarts
 /// of the node.
 @frozen
-package struct JournalPosition: Hashable, Comparable, Sendable {
+public struct JournalPosition: Hashable, Comparable, Sendable {
     /// Bytes since the journal began.
-    package let rawValue: UInt64
+    public let rawValue: UInt64
 
     /// The position after `rawValue` bytes.
     @inlinable
-    package init(_ rawValue: UInt64) { self.rawValue = rawValue }
+    public init(_ rawValue: UInt64) { self.rawValue = rawValue }
 
     /// The beginning.
-    package static let zero = JournalPosition(0)
+    public static let zero = JournalPosition(0)
 
     /// Earlier positions are smaller.
     @inlinable
-    package static func < (left: JournalPosition, right: JournalPosition) -> Bool { left.rawValue < right.rawValue }
+    public static func < (left: JournalPosition, right: JournalPosition) -> Bool { left.rawValue < right.rawValue }
 }

@@ -2,7 +2,7 @@
 ///
 /// No call waits. Each answer is a callback on the caller's loop: a disk answers from another thread, the simulator
 /// when its seed says so, and memory at once.
-package protocol Storage: AnyObject {
+public protocol Storage: AnyObject {
     /// Whether bytes are kept at all. If not, no records need be made.
     var keepsBytes: Bool { get }
 
@@ -28,39 +28,40 @@ package protocol Storage: AnyObject {
 
 extension Storage {
     /// Unknown by default.
-    package var freeBytes: Int? { nil }
+    public var freeBytes: Int? { nil }
 }
 
 /// An error of the storage that keeps a journal: what is wrong, where, and what to do.
-package struct StorageError: Error, Hashable, Sendable, CustomStringConvertible {
-    package let isFull: Bool
+public struct StorageError: Error, Hashable, Sendable, CustomStringConvertible {
+    /// Whether the storage is full.
+    public let isFull: Bool
     /// One or two sentences for a person.
-    package let description: String
+    public let description: String
 
     /// An error in words.
-    package init(_ description: String, isFull: Bool = false) {
+    public init(_ description: String, isFull: Bool = false) {
         self.description = description
         self.isFull = isFull
     }
 }
 
 /// Storage for a node without durability: it keeps nothing, and reports every batch as durable at once.
-package final class VolatileStorage: Storage {
+public final class VolatileStorage: Storage {
     /// Makes a storage that keeps nothing.
-    package init() {}
+    public init() {}
 
     /// Always false.
-    package var keepsBytes: Bool { false }
+    public var keepsBytes: Bool { false }
 
     /// Completes at once.
-    package func write(_ batch: JournalBatch, completed: @escaping (StorageError?) -> Void) { completed(nil) }
+    public func write(_ batch: JournalBatch, completed: @escaping (StorageError?) -> Void) { completed(nil) }
 
     /// Does nothing: there are no segments.
-    package func remove(segment: UInt64) {}
+    public func remove(segment: UInt64) {}
 
     /// Finds nothing: each record fails.
-    package func fetch(_ fetch: JournalFetch, completed: @escaping () -> Void) { completed() }
+    public func fetch(_ fetch: JournalFetch, completed: @escaping () -> Void) { completed() }
 
     /// Finds nothing.
-    package func read(_ contents: SegmentContents, byteCount: Int, completed: @escaping () -> Void) { completed() }
+    public func read(_ contents: SegmentContents, byteCount: Int, completed: @escaping () -> Void) { completed() }
 }

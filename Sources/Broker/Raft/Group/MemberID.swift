@@ -3,25 +3,25 @@
 /// A member must never forget its term, its vote or the entries that it has acknowledged. If it loses its data, it must
 /// not come back: the owner removes it and adds a new member, with an incarnation that was never used before in this
 /// group. The new member catches up as a learner (thesis §4.2.1) before it votes.
-package struct MemberID: Hashable, Comparable, Sendable {
+public struct MemberID: Hashable, Comparable, Sendable {
     /// The node's number, given by the owner.
-    package let node: UInt32
+    public let node: UInt32
     /// Never used twice for the same node in the same group.
-    package let incarnation: UInt64
+    public let incarnation: UInt64
 
     /// Names a member.
-    package init(node: UInt32, incarnation: UInt64 = 0) {
+    public init(node: UInt32, incarnation: UInt64 = 0) {
         self.node = node
         self.incarnation = incarnation
     }
 
     /// By node, then by incarnation.
-    package static func < (left: MemberID, right: MemberID) -> Bool {
+    public static func < (left: MemberID, right: MemberID) -> Bool {
         (left.node, left.incarnation) < (right.node, right.incarnation)
     }
 }
 
 extension MemberID: CustomStringConvertible {
     /// The node, and the incarnation where it is not the first.
-    package var description: String { incarnation == 0 ? "\(node)" : "\(node)#\(incarnation)" }
+    public var description: String { incarnation == 0 ? "\(node)" : "\(node)#\(incarnation)" }
 }

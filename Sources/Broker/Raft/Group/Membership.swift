@@ -1,20 +1,20 @@
 /// The members of a group: voters, and learners, which receive the log without counting for majorities (thesis §4.2.1).
 ///
 /// The lists are sorted, so that nothing depends on the order in which members were named.
-package struct Membership: Hashable, Sendable {
+public struct Membership: Hashable, Sendable {
     /// Most members of a group, learners included. A Raft group of more is slower and no safer.
-    package static let maxMembers = 64
+    public static let maxMembers = 64
 
     /// The members whose votes and acknowledgements count for majorities.
-    package private(set) var voters: [MemberID]
+    public private(set) var voters: [MemberID]
     /// The members that only receive the log.
-    package private(set) var learners: [MemberID]
+    public private(set) var learners: [MemberID]
 
     /// No members: a member that joins later starts with this, until a leader sends it the membership.
-    package static let none = Membership(voters: [])
+    public static let none = Membership(voters: [])
 
     /// Makes a membership. Traps if a member is named twice, or if there are too many.
-    package init(voters: [MemberID], learners: [MemberID] = []) {
+    public init(voters: [MemberID], learners: [MemberID] = []) {
         self.voters = voters.sorted()
         self.learners = learners.sorted()
         precondition(isValid, "a membership names each member once, and at most \(Self.maxMembers) of them")
@@ -34,13 +34,13 @@ package struct Membership: Hashable, Sendable {
     }
 
     /// The smallest number of voters that is more than half of them.
-    package var majority: Int { voters.count / 2 + 1 }
+    public var majority: Int { voters.count / 2 + 1 }
 
     /// Whether the member is in it, as voter or as learner.
-    package func contains(_ member: MemberID) -> Bool { voters.contains(member) || learners.contains(member) }
+    public func contains(_ member: MemberID) -> Bool { voters.contains(member) || learners.contains(member) }
 
     /// Whether the member votes.
-    package func isVoter(_ member: MemberID) -> Bool { voters.contains(member) }
+    public func isVoter(_ member: MemberID) -> Bool { voters.contains(member) }
 
     /// The membership after one change; nil when the change makes no sense here.
     ///
@@ -66,7 +66,7 @@ package struct Membership: Hashable, Sendable {
 }
 
 /// One step from a membership to the next.
-package enum MembershipChange: Hashable, Sendable {
+public enum MembershipChange: Hashable, Sendable {
     /// A new member receives the log, and does not vote yet.
     case addLearner(MemberID)
     /// A learner that has caught up begins to vote.
@@ -77,7 +77,7 @@ package enum MembershipChange: Hashable, Sendable {
 
 extension Membership: CustomStringConvertible {
     /// Voters, and learners behind a plus sign.
-    package var description: String {
+    public var description: String {
         let names = voters.map(\.description).joined(separator: ",")
         return learners.isEmpty ? names : names + "+" + learners.map(\.description).joined(separator: ",")
     }

@@ -1,6 +1,6 @@
 #if PLANTED_FAULTS
     /// Deliberate bugs, which tests set to show that their checks find them.
-    package enum PlantedFault: CaseIterable, Sendable {
+    public enum PlantedFault: CaseIterable, Sendable {
         /// An entry is committed as soon as one member has it durably.
         case confirmBeforeMajority
         /// The vote is left out of the hard state.

@@ -26,7 +26,7 @@ extension RaftGroup {
     ///
     /// The report concerns a write, not indices: entries truncated since then do not count as durable, even if other
     /// entries have taken their indices.
-    package mutating func persisted(_ ticket: UInt64, now: UInt64, into output: inout RaftOutput) {
+    public mutating func persisted(_ ticket: UInt64, now: UInt64, into output: inout RaftOutput) {
         precondition(ticket <= lastTicket, "group \(id) has handed out no write \(ticket)")
         guard ticket > durableTicket else { return }
         needsFlush = true
@@ -130,7 +130,7 @@ extension RaftGroup {
 
     /// Stops giving out committed entries, or resumes it. An owner that writes a snapshot in several steps needs this,
     /// because the state machine must not change meanwhile. Clients that wait for a commit wait that long.
-    package mutating func setApplyingHeld(_ isHeld: Bool) {
+    public mutating func setApplyingHeld(_ isHeld: Bool) {
         isApplyingHeld = isHeld
         if appliedIndex < commitIndex, !isHeld { needsFlush = true }
     }

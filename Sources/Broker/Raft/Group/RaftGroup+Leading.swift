@@ -52,7 +52,7 @@ extension RaftGroup {
     /// thesis §6.4). The answer comes in `RaftOutput.reads` with the context, when a majority has confirmed that this
     /// member still leads. All reads between two flushes share one round of messages.
     /// - Throws: `notLeader` on another member than the leader; `overloaded` if too many reads wait.
-    package mutating func read(_ context: UInt64) throws(RaftRefusal) {
+    public mutating func read(_ context: UInt64) throws(RaftRefusal) {
         guard role == .leader else { throw .notLeader(leader: leader) }
         guard reads.count < settings.maxPendingReads else { throw .overloaded }
         if !isRoundUnsent {
@@ -99,7 +99,7 @@ extension RaftGroup {
 extension RaftGroup {
     /// Whether this leader knows that the member on a node has everything up to an index on its disk (Raft figure 2,
     /// `matchIndex`).
-    package func hasReplicated(_ index: UInt64, to node: UInt32) -> Bool {
+    public func hasReplicated(_ index: UInt64, to node: UInt32) -> Bool {
         role == .leader && progress.contains { $0.member.node == node && $0.match >= index }
     }
 }

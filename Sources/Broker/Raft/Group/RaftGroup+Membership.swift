@@ -7,7 +7,7 @@ extension RaftGroup {
     /// the removal is committed, and hands over to another.
     /// - Throws: `notLeader`, `transferring`, `changePending` or `learnerBehind` if the change is not possible here and
     ///   now; `meaningless` if it never is.
-    package mutating func changeMembership(
+    public mutating func changeMembership(
         _ change: MembershipChange, now: UInt64
     ) throws(RaftRefusal) -> LogPosition {
         guard role == .leader else { throw .notLeader(leader: leader) }
@@ -79,7 +79,7 @@ extension RaftGroup {
     }
 
     /// Drops all entries of the log. Only for a removed member, which must not be used afterwards.
-    package mutating func forgetLog() { log.drop(through: log.last.index) }
+    public mutating func forgetLog() { log.drop(through: log.last.index) }
 
     // MARK: Leadership transfer
 
@@ -88,7 +88,7 @@ extension RaftGroup {
     /// time-out, if this member stops leading before, or if another member takes over.
     /// - Throws: `notLeader` on another member than the leader; `transferring` during another transfer; `meaningless`
     ///   for a member that cannot take over.
-    package mutating func transferLeadership(to target: MemberID, now: UInt64) throws(RaftRefusal) {
+    public mutating func transferLeadership(to target: MemberID, now: UInt64) throws(RaftRefusal) {
         guard role == .leader else { throw .notLeader(leader: leader) }
         guard transfer == nil else { throw .transferring }
         guard target != member, membership.isVoter(target) else { throw .meaningless }

@@ -4,7 +4,7 @@ extension RaftGroup {
     ///
     /// Followers send their status to the members on that node, one message each; the owner may put the messages of
     /// many groups into one frame. A leader asks these members instead what they have.
-    package mutating func peerUp(_ node: UInt32, now: UInt64, into output: inout RaftOutput) {
+    public mutating func peerUp(_ node: UInt32, now: UInt64, into output: inout RaftOutput) {
         guard node != member.node, !upNodes.contains(node) else { return }
         upNodes.append(node)
         upNodes.sort()
@@ -26,7 +26,7 @@ extension RaftGroup {
     }
 
     /// A node is down, or messages that were sent to it may be lost.
-    package mutating func peerDown(_ node: UInt32, now: UInt64, into output: inout RaftOutput) {
+    public mutating func peerDown(_ node: UInt32, now: UInt64, into output: inout RaftOutput) {
         upNodes.removeAll { $0 == node }
         if role == .leader {
             for peer in progress.indices where progress[peer].member.node == node {

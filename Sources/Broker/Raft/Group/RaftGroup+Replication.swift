@@ -6,7 +6,7 @@ extension RaftGroup {
     ///   applied; another term at the index means that it is lost.
     /// - Throws: `notLeader` on another member than the leader; `transferring` during a transfer; `overloaded` if too
     ///   many bytes wait.
-    package mutating func propose(_ payload: RaftPayload) throws(RaftRefusal) -> LogPosition {
+    public mutating func propose(_ payload: RaftPayload) throws(RaftRefusal) -> LogPosition {
         guard role == .leader else { throw .notLeader(leader: leader) }
         guard transfer == nil else { throw .transferring }
         // The size of the entry does not count: otherwise smaller ones could keep a large one out for ever.
@@ -19,7 +19,7 @@ extension RaftGroup {
     ///
     /// When `needsFlush` is still true afterwards, there was more than one flush may give out: call it again, after
     /// other work.
-    package mutating func flush(now: UInt64, into output: inout RaftOutput) {
+    public mutating func flush(now: UInt64, into output: inout RaftOutput) {
         guard needsFlush else { return }
         needsFlush = false
         // In this order: a promise that is due may begin a term, and what that writes goes out in the same batch.

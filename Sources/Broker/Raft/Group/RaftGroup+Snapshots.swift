@@ -19,7 +19,7 @@ extension RaftGroup {
     /// membership yet; see `snapshot`.
     ///
     /// After this the owner may drop earlier snapshots for which `isSnapshotNeeded` is false.
-    package mutating func snapshotTaken(at index: UInt64, keeping trailing: UInt64 = 0, bytes: Int = .max) {
+    public mutating func snapshotTaken(at index: UInt64, keeping trailing: UInt64 = 0, bytes: Int = .max) {
         precondition(index <= appliedIndex, "group \(id) has not given out \(index) to be applied")
         let membership = memberships.membership(at: index)
         // Other members refuse a snapshot that names no voters.
@@ -39,7 +39,7 @@ extension RaftGroup {
     /// time between two snapshots could never catch up.
     ///
     /// Each new snapshot does this. The owner may do it in between, to free the memory of what was kept for a follower.
-    package mutating func dropCovered(keeping trailing: UInt64 = 0, bytes: Int = .max) {
+    public mutating func dropCovered(keeping trailing: UInt64 = 0, bytes: Int = .max) {
         let index = snapshot.position.index
         // Entries that no write has given out yet stay: the stored log may have other entries at their indices, which
         // the next write must replace.
@@ -59,7 +59,7 @@ extension RaftGroup {
     ///
     /// The owner asks again and again while it waits for the memory. A follower may be slow to answer, but it no longer
     /// counts once it has got no further for `RaftSettings.maxStandstill` since the first question.
-    package mutating func isFollowerCatchingUp(now: UInt64) -> Bool {
+    public mutating func isFollowerCatchingUp(now: UInt64) -> Bool {
         var isCatchingUp = false
         for peer in progress.indices {
             let match = progress[peer].match
@@ -78,7 +78,7 @@ extension RaftGroup {
 
     /// Whether the owner must be able to give pieces of the snapshot at this index: it is the newest, or a follower has
     /// not got all of it.
-    package func isSnapshotNeeded(at index: UInt64) -> Bool {
+    public func isSnapshotNeeded(at index: UInt64) -> Bool {
         snapshot.position.index == index || progress.contains { $0.snapshot?.position.index == index }
     }
 
@@ -97,7 +97,7 @@ extension RaftGroup {
 
     /// Answers a `SnapshotRead`, at once or later. An answer that is no longer needed is ignored. A read that takes
     /// longer than a retry interval is asked for again; one answer is enough.
-    package mutating func supplySnapshot(
+    public mutating func supplySnapshot(
         _ request: SnapshotRead, payload: RaftPayload, isLast: Bool, now: UInt64, into output: inout RaftOutput
     ) {
         precondition(isLast || payload.size > 0, "a piece of a snapshot that is not the last has bytes")
@@ -172,7 +172,7 @@ extension RaftGroup {
 
     /// The owner has installed the snapshot whose last piece it was given: its state machine is what the snapshot says,
     /// and that is durable.
-    package mutating func snapshotInstalled(_ mark: SnapshotMark, now: UInt64, into output: inout RaftOutput) {
+    public mutating func snapshotInstalled(_ mark: SnapshotMark, now: UInt64, into output: inout RaftOutput) {
         guard let current = incoming, current.isComplete, current.mark == mark else {
             preconditionFailure("group \(id) waits for no snapshot at \(mark.position) to be installed")
         }

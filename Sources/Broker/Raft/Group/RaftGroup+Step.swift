@@ -4,7 +4,7 @@ internal import WarrenBasics
 extension RaftGroup {
     /// Handles a message from a peer. Ignores a message that is for another member, or that no correct member could
     /// have sent.
-    package mutating func step(_ message: RaftMessage, now: UInt64, into output: inout RaftOutput) {
+    public mutating func step(_ message: RaftMessage, now: UInt64, into output: inout RaftOutput) {
         guard message.group == id, message.to == member, message.from != member, message.isPlausible else { return }
         if case .vote(let request) = message.body, request.isPreVote {
             needsFlush = true
@@ -27,7 +27,7 @@ extension RaftGroup {
     }
 
     /// Acts on time that has passed. Harmless when it is called too often.
-    package mutating func tick(now: UInt64, into output: inout RaftOutput) {
+    public mutating func tick(now: UInt64, into output: inout RaftOutput) {
         if role == .leader { return tickAsLeader(now: now, into: &output) }
         guard let deadline = electionDeadline, deadline <= now else { return }
         needsFlush = true
@@ -36,7 +36,7 @@ extension RaftGroup {
 
     /// Stands for election now, if the member may: when an operator asks for it, or in a new group. It tries again
     /// after `RaftSettings.failoverDelay`, because the other members may not know of the group yet.
-    package mutating func campaign(now: UInt64, into output: inout RaftOutput) {
+    public mutating func campaign(now: UInt64, into output: inout RaftOutput) {
         guard role != .leader else { return }
         needsFlush = true
         electionWait = settings.failoverDelay

@@ -41,9 +41,9 @@ internal import WarrenBasics
 ///
 /// Sources: Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm (Extended Version)" (Raft §);
 /// Ongaro, "Consensus: Bridging Theory and Practice" (thesis §).
-package struct RaftGroup: Sendable {
+public struct RaftGroup: Sendable {
     /// What a member is doing.
-    package enum Role: Sendable {
+    public enum Role: Sendable {
         /// Follows a leader, or waits for one.
         case follower
         /// Asks whether it would win an election (thesis §9.6).
@@ -55,36 +55,37 @@ package struct RaftGroup: Sendable {
     }
 
     /// The group's number, given by the owner.
-    package let id: UInt64
-    package let member: MemberID
+    public let id: UInt64
+    /// Which of its members this is.
+    public let member: MemberID
     /// Times and limits.
-    package let settings: RaftSettings
+    public let settings: RaftSettings
 
     /// What it is doing.
-    package internal(set) var role = Role.follower
+    public internal(set) var role = Role.follower
     /// The latest term it has seen.
-    package internal(set) var term: UInt64
+    public internal(set) var term: UInt64
     /// Whom it voted for in this term.
-    package internal(set) var vote: MemberID?
+    public internal(set) var vote: MemberID?
     /// The leader of this term, as far as it is known.
-    package internal(set) var leader: MemberID?
+    public internal(set) var leader: MemberID?
     /// The highest index known to be committed.
-    package internal(set) var commitIndex: UInt64
+    public internal(set) var commitIndex: UInt64
     /// The highest index given out to be applied.
-    package internal(set) var appliedIndex: UInt64
+    public internal(set) var appliedIndex: UInt64
     /// The highest index that is durable here, as far as the owner has said.
-    package internal(set) var durableIndex: UInt64
+    public internal(set) var durableIndex: UInt64
     /// The position and the membership of the newest snapshot here.
-    package internal(set) var snapshot: SnapshotMark
+    public internal(set) var snapshot: SnapshotMark
     /// Whether an event has left something for `flush` to do.
-    package internal(set) var needsFlush = false
+    public internal(set) var needsFlush = false
 
     var log: RaftLog
     var memberships: MembershipHistory
     var random: SplitMix64
     #if PLANTED_FAULTS
         /// A deliberate bug, which only tests set.
-        package var plantedFault: PlantedFault?
+        public var plantedFault: PlantedFault?
     #endif
 
     // Peers.
@@ -155,7 +156,7 @@ package struct RaftGroup: Sendable {
     ///   - settings: Times and limits, the same for all members.
     ///   - seed: Seed of its random time-outs, different for each member.
     ///   - now: The time, in nanoseconds.
-    package init(
+    public init(
         id: UInt64, member: MemberID, stored: StoredState, upNodes: [UInt32] = [],
         settings: RaftSettings = RaftSettings(), seed: UInt64, now: UInt64
     ) {
@@ -196,32 +197,32 @@ package struct RaftGroup: Sendable {
     }
 
     /// The members, as of the last entry of the log: a change is in force before it is committed (thesis §4.1).
-    package var membership: Membership { memberships.latest }
+    public var membership: Membership { memberships.latest }
     /// The membership at an index of the log that is not below its base.
-    package func membership(at index: UInt64) -> Membership { memberships.membership(at: index) }
+    public func membership(at index: UInt64) -> Membership { memberships.membership(at: index) }
     /// The last entry of the log.
-    package var lastPosition: LogPosition { log.last }
+    public var lastPosition: LogPosition { log.last }
     /// The entry before the first that the log still has.
-    package var basePosition: LogPosition { log.base }
+    public var basePosition: LogPosition { log.base }
     /// Memory of the entries in the log, in bytes.
-    package var logBytes: Int { log.byteCount }
+    public var logBytes: Int { log.byteCount }
     /// Whether this member leads and has applied all that was committed before it did.
-    package var hasCaughtUpAsLeader: Bool { role == .leader && termStart <= appliedIndex }
+    public var hasCaughtUpAsLeader: Bool { role == .leader && termStart <= appliedIndex }
     /// Whether this member votes.
-    package var isVoter: Bool { memberships.latest.isVoter(member) }
+    public var isVoter: Bool { memberships.latest.isVoter(member) }
     /// The hard state, durable or not.
-    package var hardState: HardState { HardState(term: term, vote: vote) }
+    public var hardState: HardState { HardState(term: term, vote: vote) }
 
     /// The term of the entry at an index; nil when the log does not hold it.
-    package func term(at index: UInt64) -> UInt64? { log.term(at: index) }
+    public func term(at index: UInt64) -> UInt64? { log.term(at: index) }
 
     /// The entry at an index; nil when the log does not hold it.
-    package func entry(at index: UInt64) -> RaftEntry? {
+    public func entry(at index: UInt64) -> RaftEntry? {
         index > log.base.index && index <= log.last.index ? log[index] : nil
     }
 
     /// When `tick` is to be called at the latest, in nanoseconds; nil when nothing is awaited. Valid after `flush`.
-    package var nextDeadline: UInt64? {
+    public var nextDeadline: UInt64? {
         guard role == .leader else { return electionDeadline }
         var earliest = UInt64.max
         if let transfer { earliest = min(earliest, transfer.deadline) }

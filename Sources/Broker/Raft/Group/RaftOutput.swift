@@ -4,41 +4,41 @@
 /// Each item says which group it is of. Entries lie side by side in one array, so that nothing is allocated per item.
 /// The order to follow: hand over the writes, send the messages (they may overtake the writes: what promises something
 /// is held back until the write is reported as persisted), apply, then answer reads.
-package struct RaftOutput: Sendable {
+public struct RaftOutput: Sendable {
     /// To be persisted, in this order.
-    package var writes: [RaftWrite] = []
+    public var writes: [RaftWrite] = []
     /// To be sent; they may be lost, reordered and duplicated on the way.
-    package var messages: [RaftMessage] = []
+    public var messages: [RaftMessage] = []
     /// To be applied to the groups' state machines, in this order.
-    package var applies: [RaftApply] = []
+    public var applies: [RaftApply] = []
     /// Reads that may be answered now, and reads that have failed.
-    package var reads: [RaftRead] = []
+    public var reads: [RaftRead] = []
     /// Pieces of snapshots that a leader needs; answered by `RaftGroup.supplySnapshot`.
-    package var snapshotReads: [SnapshotRead] = []
+    public var snapshotReads: [SnapshotRead] = []
     /// Pieces of a snapshot that have arrived; when the last one is durable, `RaftGroup.snapshotInstalled` says so.
-    package var snapshotPieces: [SnapshotPiece] = []
+    public var snapshotPieces: [SnapshotPiece] = []
     /// Events that the owner may want to know or show.
-    package var notices: [RaftNotice] = []
+    public var notices: [RaftNotice] = []
     /// The entries of writes and applies.
     var entries: [RaftEntry] = []
 
     /// An empty sink.
-    package init() {}
+    public init() {}
 
     /// The entries to be persisted.
-    package func entries(of write: RaftWrite) -> ArraySlice<RaftEntry> { entries[write.range] }
+    public func entries(of write: RaftWrite) -> ArraySlice<RaftEntry> { entries[write.range] }
 
     /// The entries to be applied. Entries that are not commands are included, so that no index is missing.
-    package func entries(of apply: RaftApply) -> ArraySlice<RaftEntry> { entries[apply.range] }
+    public func entries(of apply: RaftApply) -> ArraySlice<RaftEntry> { entries[apply.range] }
 
     /// Whether there is nothing to do.
-    package var isEmpty: Bool {
+    public var isEmpty: Bool {
         writes.isEmpty && messages.isEmpty && applies.isEmpty && reads.isEmpty && snapshotReads.isEmpty
             && snapshotPieces.isEmpty && notices.isEmpty
     }
 
     /// Empties it, and keeps the memory.
-    package mutating func removeAll() {
+    public mutating func removeAll() {
         writes.removeAll(keepingCapacity: true)
         messages.removeAll(keepingCapacity: true)
         applies.removeAll(keepingCapacity: true)
@@ -56,64 +56,70 @@ package struct RaftOutput: Sendable {
 /// calls `RaftGroup.persisted` with its ticket; one call with the highest ticket of a sync is enough. A ticket names
 /// exactly one write. An index would not, not even with a term: after a truncation it could mean an entry that came
 /// later.
-package struct RaftWrite: Sendable {
-    package let group: UInt64
+public struct RaftWrite: Sendable {
+    /// The group.
+    public let group: UInt64
     /// Its number, from 1, in the life of this `RaftGroup`.
-    package let ticket: UInt64
+    public let ticket: UInt64
     /// The new hard state, where it has changed.
-    package let hardState: HardState?
+    public let hardState: HardState?
     /// The entries replace whatever the stored log has from here on.
-    package let firstIndex: UInt64
+    public let firstIndex: UInt64
     let range: Range<Int>
 }
 
 /// Entries that are committed: every member applies the same ones in the same order.
-package struct RaftApply: Sendable {
-    package let group: UInt64
+public struct RaftApply: Sendable {
+    /// The group.
+    public let group: UInt64
     let range: Range<Int>
 }
 
 /// The answer to `RaftGroup.read`.
-package struct RaftRead: Hashable, Sendable {
-    package let group: UInt64
+public struct RaftRead: Hashable, Sendable {
+    /// The group.
+    public let group: UInt64
     /// The owner's number for the read.
-    package let context: UInt64
+    public let context: UInt64
     /// The state machine may be read once it has applied this index; nil when leadership was lost meanwhile.
-    package let index: UInt64?
+    public let index: UInt64?
 }
 
 /// A request for the next piece of a snapshot, for a follower that is too far behind for the log.
-package struct SnapshotRead: Hashable, Sendable {
-    package let group: UInt64
+public struct SnapshotRead: Hashable, Sendable {
+    /// The group.
+    public let group: UInt64
     /// The follower that needs it.
-    package let member: MemberID
+    public let member: MemberID
     /// The index of the snapshot, as given to `snapshotTaken` or `snapshotInstalled`: not always the newest.
-    package let index: UInt64
+    public let index: UInt64
     /// Where the piece begins.
-    package let offset: UInt64
+    public let offset: UInt64
 }
 
 /// A piece of a snapshot that has arrived.
-package struct SnapshotPiece: Sendable {
-    package let group: UInt64
+public struct SnapshotPiece: Sendable {
+    /// The group.
+    public let group: UInt64
     /// The snapshot's position and membership.
-    package let mark: SnapshotMark
+    public let mark: SnapshotMark
     /// The offset of the piece in the snapshot; a piece at 0 replaces everything that came before.
-    package let offset: UInt64
+    public let offset: UInt64
     /// Its bytes.
-    package let payload: RaftPayload
+    public let payload: RaftPayload
     /// Whether it completes the snapshot. If so, nothing is given out to be applied until `snapshotInstalled`.
-    package let isLast: Bool
+    public let isLast: Bool
 }
 
 /// Something that happened in a group.
-package struct RaftNotice: Equatable, Sendable {
-    package let group: UInt64
+public struct RaftNotice: Equatable, Sendable {
+    /// The group.
+    public let group: UInt64
     /// What happened.
-    package let kind: Kind
+    public let kind: Kind
 
     /// What can happen.
-    package enum Kind: Equatable, Sendable {
+    public enum Kind: Equatable, Sendable {
         /// The known leader has changed; nil if there is none.
         case leader(MemberID?, term: UInt64)
         /// A change of the members is committed.

@@ -1,5 +1,5 @@
 /// Why a group refused a request of its owner. A refused request changes nothing.
-package enum RaftRefusal: Error, Hashable, Sendable {
+public enum RaftRefusal: Error, Hashable, Sendable {
     /// This member does not lead; `leader` does, if it is known.
     case notLeader(leader: MemberID?)
     /// Leadership is being handed over: ask again, there or here, when that is done.

@@ -1,44 +1,44 @@
 /// Times and limits of a group. Times are in nanoseconds.
-package struct RaftSettings: Sendable {
+public struct RaftSettings: Sendable {
     /// How long an election may take before the next begins, and how long a leader goes on while a majority is down.
     /// Each wait for an election is a random time between once and twice this value. It must be many times longer than
     /// a message and a sync take (Raft §5.6).
-    package var electionTimeout: UInt64 = 150_000_000
+    public var electionTimeout: UInt64 = 150_000_000
     /// The longest that this time may become, as it doubles with each failed election: on a busy machine a sync alone
     /// can take longer than `electionTimeout`.
-    package var maxElectionTimeout: UInt64 = 2_400_000_000
+    public var maxElectionTimeout: UInt64 = 2_400_000_000
     /// How long a follower waits before an election when its leader's node is known to be down: a random time between
     /// once and twice this value. It can be much shorter than `electionTimeout`, because only the other followers need
     /// time to notice the failure too. It doubles with each failed election, up to `maxElectionTimeout`. A member
     /// that was told to stand for election waits as long before it tries again.
-    package var failoverDelay: UInt64 = 10_000_000
+    public var failoverDelay: UInt64 = 10_000_000
     /// How long a leader waits for an answer before it asks again.
-    package var retryInterval: UInt64 = 50_000_000
+    public var retryInterval: UInt64 = 50_000_000
     /// How long a leader may wait before it tells followers a new commit index, if no further entries carry it; less
     /// than `retryInterval`. With 0 it tells them at once, which costs one message and one reply more per commit.
-    package var commitNoticeDelay: UInt64 = 0
+    public var commitNoticeDelay: UInt64 = 0
     /// Most appends on their way to one follower.
-    package var maxInflightAppends = 64
+    public var maxInflightAppends = 64
     /// Most bytes on their way to one follower; one append may go beyond it.
-    package var maxInflightBytes = 4 << 20
+    public var maxInflightBytes = 4 << 20
     /// Most bytes in one append; a single entry may be larger.
-    package var maxAppendBytes = 256 << 10
+    public var maxAppendBytes = 256 << 10
     /// Most entries in one append.
-    package var maxAppendEntries = 1024
+    public var maxAppendEntries = 1024
     /// Most bytes a leader takes in that are not committed yet; the last entry may go beyond it.
-    package var maxUncommittedBytes = 64 << 20
+    public var maxUncommittedBytes = 64 << 20
     /// Most reads that wait for a majority to confirm the leader.
-    package var maxPendingReads = 1 << 16
+    public var maxPendingReads = 1 << 16
     /// Most entries that one flush gives out to be applied, so that catching up does not hold the owner's loop.
-    package var maxApplyEntries = 1024
+    public var maxApplyEntries = 1024
     /// Most entries that a leader keeps behind a snapshot that is being sent to a follower, although the owner does not
     /// need them any more.
-    package var maxTransferEntries: UInt64 = 1 << 16
+    public var maxTransferEntries: UInt64 = 1 << 16
     /// How long a leader keeps old entries, although its owner needs the memory, for a follower that gets no further: a
     /// busy disk can take seconds for a sync.
-    package var maxStandstill: UInt64 = 10_000_000_000
+    public var maxStandstill: UInt64 = 10_000_000_000
     /// By how many entries a learner may be behind when it is made a voter (thesis §4.2.1).
-    package var maxPromotionLag: UInt64 = 64
+    public var maxPromotionLag: UInt64 = 64
 
     /// Whether the values fit together: a leader asks again before it steps down, and no limit is 0.
     var isSensible: Bool {
@@ -50,5 +50,5 @@ package struct RaftSettings: Sendable {
     }
 
     /// The defaults, for nodes on one machine or in one room.
-    package init() {}
+    public init() {}
 }

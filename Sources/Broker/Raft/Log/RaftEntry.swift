@@ -8,28 +8,29 @@
 ///
 /// A reference has no meaning on another node: the owner puts the body beside the message it sends, and its own
 /// reference into the message it receives, before it calls `step`.
-package struct RaftPayload: Equatable, Sendable {
+public struct RaftPayload: Equatable, Sendable {
     /// Bytes that travel with the entry. Copying them copies a pointer.
-    package var bytes: [UInt8]
+    public var bytes: [UInt8]
     /// The owner's reference to the body; 0 if there is none.
-    package var reference: UInt64
+    public var reference: UInt64
     /// Size of the referenced body, in bytes.
-    package var referencedBytes: UInt32
+    public var referencedBytes: UInt32
 
     /// Makes a payload.
-    package init(_ bytes: [UInt8] = [], reference: UInt64 = 0, referencedBytes: UInt32 = 0) {
+    public init(_ bytes: [UInt8] = [], reference: UInt64 = 0, referencedBytes: UInt32 = 0) {
         self.bytes = bytes
         self.reference = reference
         self.referencedBytes = referencedBytes
     }
 
     /// Its size on a link, in bytes.
-    package var size: Int { bytes.count + Int(referencedBytes) }
+    public var size: Int { bytes.count + Int(referencedBytes) }
 }
 
 /// One entry of a group's log.
-package struct RaftEntry: Equatable, Sendable {
-    package enum Kind: UInt8, Sendable {
+public struct RaftEntry: Equatable, Sendable {
+    /// What an entry is for.
+    public enum Kind: UInt8, Sendable {
         /// A command of the owner.
         case command = 0
         /// The first entry of a leader's term, without content: when it commits, so do all before it (Raft §5.4.2, §8).
@@ -39,18 +40,19 @@ package struct RaftEntry: Equatable, Sendable {
     }
 
     /// Its place in the log, from 1.
-    package let index: UInt64
+    public let index: UInt64
     /// The term of the leader that made it.
-    package let term: UInt64
-    package let kind: Kind
+    public let term: UInt64
+    /// What it is for.
+    public let kind: Kind
     /// What it carries.
-    package var payload: RaftPayload
+    public var payload: RaftPayload
 
     /// An entry's size without its payload, in bytes, for the flow limits.
     static let overhead = 16
 
     /// Makes an entry, for an owner that reads back its log.
-    package init(index: UInt64, term: UInt64, kind: Kind, payload: RaftPayload) {
+    public init(index: UInt64, term: UInt64, kind: Kind, payload: RaftPayload) {
         self.index = index
         self.term = term
         self.kind = kind
@@ -62,13 +64,14 @@ package struct RaftEntry: Equatable, Sendable {
 }
 
 /// A place in the log. An entry that is applied at this index is the proposed one only when its term is the same.
-package struct LogPosition: Hashable, Sendable {
-    package let index: UInt64
+public struct LogPosition: Hashable, Sendable {
+    /// The index.
+    public let index: UInt64
     /// The term of the entry there.
-    package let term: UInt64
+    public let term: UInt64
 
     /// Makes a position.
-    package init(index: UInt64, term: UInt64) {
+    public init(index: UInt64, term: UInt64) {
         self.index = index
         self.term = term
     }
@@ -76,7 +79,7 @@ package struct LogPosition: Hashable, Sendable {
 
 extension LogPosition: CustomStringConvertible {
     /// Index and term.
-    package var description: String { "\(index)@\(term)" }
+    public var description: String { "\(index)@\(term)" }
 }
 
 /// Bounds of numbers that come from peers, so that adding to them cannot overflow.

@@ -1,31 +1,32 @@
 /// A member's term and its vote in that term, which it must never forget (Raft figure 2).
-package struct HardState: Hashable, Sendable {
+public struct HardState: Hashable, Sendable {
     /// The latest term it has seen.
-    package var term: UInt64
+    public var term: UInt64
     /// Whom it voted for in that term.
-    package var vote: MemberID?
+    public var vote: MemberID?
 
     /// Makes a hard state; without arguments that of a new member.
-    package init(term: UInt64 = 0, vote: MemberID? = nil) {
+    public init(term: UInt64 = 0, vote: MemberID? = nil) {
         self.term = term
         self.vote = vote
     }
 }
 
 /// Describes a snapshot: the position up to which it replaces the log, and the membership there (Raft §7).
-package struct SnapshotMark: Hashable, Sendable {
+public struct SnapshotMark: Hashable, Sendable {
     /// The last entry that is in it.
-    package let position: LogPosition
+    public let position: LogPosition
     /// The membership at that entry.
-    package let membership: Membership
+    public let membership: Membership
 
-    package init(position: LogPosition, membership: Membership) {
+    /// Makes one.
+    public init(position: LogPosition, membership: Membership) {
         self.position = position
         self.membership = membership
     }
 
     /// The beginning of a group that starts with these members: nothing has happened yet.
-    package static func beginning(_ membership: Membership) -> SnapshotMark {
+    public static func beginning(_ membership: Membership) -> SnapshotMark {
         SnapshotMark(position: LogPosition(index: 0, term: 0), membership: membership)
     }
 }
@@ -34,16 +35,16 @@ package struct SnapshotMark: Hashable, Sendable {
 ///
 /// It must hold everything that was ever reported as persisted. A member whose data is damaged or lost comes back under
 /// a new `MemberID`, as `StoredState(snapshot: .beginning(.none))`.
-package struct StoredState: Sendable {
+public struct StoredState: Sendable {
     /// The last hard state written.
-    package var hardState: HardState
+    public var hardState: HardState
     /// The newest durable snapshot, or the beginning.
-    package var snapshot: SnapshotMark
+    public var snapshot: SnapshotMark
     /// The entries of the stored log, in order. The snapshot may cover some of them.
-    package var entries: [RaftEntry]
+    public var entries: [RaftEntry]
 
     /// Makes one; a new member of a new group has nothing but the beginning.
-    package init(hardState: HardState = HardState(), snapshot: SnapshotMark, entries: [RaftEntry] = []) {
+    public init(hardState: HardState = HardState(), snapshot: SnapshotMark, entries: [RaftEntry] = []) {
         self.hardState = hardState
         self.snapshot = snapshot
         self.entries = entries
@@ -58,7 +59,7 @@ package struct StoredState: Sendable {
 
     /// The first damage in the stored log; nil if there is none. A member must not start with a damaged log, because it
     /// may have acknowledged the entries that are missing.
-    package var damage: StoredDamage? {
+    public var damage: StoredDamage? {
         guard !isReplaced else { return nil }
         var last = snapshot.position
         for entry in entries where entry.index > snapshot.position.index {
@@ -76,8 +77,9 @@ package struct StoredState: Sendable {
 }
 
 /// What is wrong with a stored log.
-package struct StoredDamage: Error, Hashable, Sendable, CustomStringConvertible {
-    package enum Kind: Hashable, Sendable {
+public struct StoredDamage: Error, Hashable, Sendable, CustomStringConvertible {
+    /// What it is.
+    public enum Kind: Hashable, Sendable {
         /// Entries are missing between this position and the damaged entry.
         case gap(behind: LogPosition)
         /// The entry's term is earlier than that of the entry before it.
@@ -87,12 +89,12 @@ package struct StoredDamage: Error, Hashable, Sendable, CustomStringConvertible 
     }
 
     /// What is wrong with the entry.
-    package let kind: Kind
+    public let kind: Kind
     /// The index of the first damaged entry.
-    package let index: UInt64
+    public let index: UInt64
 
     /// Part of a sentence: "entry 7 comes behind 4".
-    package var description: String {
+    public var description: String {
         switch kind {
         case .gap(let last): "entry \(index) comes behind \(last.index)"
         case .order(let last): "entry \(index) is of an earlier term than \(last.index), \(last.term)"

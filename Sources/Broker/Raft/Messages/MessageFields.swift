@@ -1,7 +1,7 @@
 internal import WarrenBasics
 
 /// Why bytes are not a message.
-package enum RaftDecodingError: Error, Hashable, Sendable {
+public enum RaftDecodingError: Error, Hashable, Sendable {
     /// The bytes end too early.
     case truncated
     /// Something follows the message.

@@ -11,7 +11,7 @@ extension RaftMessage {
     private static let minimumEntrySize = 5
 
     /// Appends the message's bytes.
-    package func encode(into bytes: inout [UInt8]) {
+    public func encode(into bytes: inout [UInt8]) {
         bytes.append(tag.rawValue)
         bytes.appendVarint(group)
         bytes.appendMember(from)
@@ -21,7 +21,7 @@ extension RaftMessage {
     }
 
     /// The message's bytes.
-    package func encoded() -> [UInt8] {
+    public func encoded() -> [UInt8] {
         var bytes: [UInt8] = []
         encode(into: &bytes)
         return bytes
@@ -88,7 +88,7 @@ extension RaftMessage {
 
     /// Reads one message that fills the bytes. `RaftGroup.step` ignores a message that can be read but makes no sense.
     /// - Throws: If the bytes are no message.
-    package init(decoding bytes: ArraySlice<UInt8>) throws(RaftDecodingError) {
+    public init(decoding bytes: ArraySlice<UInt8>) throws(RaftDecodingError) {
         self = try bytes.withUnsafeBufferPointer { bytes throws(RaftDecodingError) in
             try RaftMessage(reading: UnsafeRawBufferPointer(bytes))
         }
@@ -174,7 +174,7 @@ extension Membership {
     }
 
     /// The membership that an entry carries; nil where it is of another kind.
-    package init?(entry: RaftEntry) {
+    public init?(entry: RaftEntry) {
         guard entry.kind == .membership else { return nil }
         self.init(decoding: entry.payload.bytes)
     }

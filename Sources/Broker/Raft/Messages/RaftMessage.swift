@@ -1,16 +1,18 @@
 /// A message between members of a group.
-package struct RaftMessage: Equatable, Sendable {
-    package var group: UInt64
+public struct RaftMessage: Equatable, Sendable {
+    /// The group.
+    public var group: UInt64
     /// The sender.
-    package var from: MemberID
+    public var from: MemberID
     /// The receiver.
-    package var to: MemberID
+    public var to: MemberID
     /// The sender's term. Of a pre-vote it is the term before the one that is asked for.
-    package var term: UInt64
+    public var term: UInt64
     /// The content.
-    package var body: Body
+    public var body: Body
 
-    package init(group: UInt64, from: MemberID, to: MemberID, term: UInt64, body: Body) {
+    /// Makes a message.
+    public init(group: UInt64, from: MemberID, to: MemberID, term: UInt64, body: Body) {
         self.group = group
         self.from = from
         self.to = to
@@ -19,7 +21,7 @@ package struct RaftMessage: Equatable, Sendable {
     }
 
     /// The kinds of messages.
-    package enum Body: Equatable, Sendable {
+    public enum Body: Equatable, Sendable {
         /// A leader's entries, its commit index, or only its presence (Raft §5.3).
         case append(Append)
         /// A member has the entries of an append.
@@ -42,89 +44,89 @@ package struct RaftMessage: Equatable, Sendable {
 }
 
 /// Entries of a leader, and the position that they follow.
-package struct Append: Equatable, Sendable {
+public struct Append: Equatable, Sendable {
     /// The entry that comes before them.
-    package var previous: LogPosition
+    public var previous: LogPosition
     /// The leader's commit index.
-    package var commit: UInt64
+    public var commit: UInt64
     /// The leader's latest round of confirming that it still leads (Raft §8, thesis §6.4).
-    package var round: UInt64
+    public var round: UInt64
     /// The entries; none if only the other fields are new.
-    package var entries: [RaftEntry]
+    public var entries: [RaftEntry]
 }
 
 /// A member's answer to entries that fitted.
-package struct AppendReply: Equatable, Sendable {
+public struct AppendReply: Equatable, Sendable {
     /// Up to here the log is durable and equals the leader's: commits are counted by this.
-    package var match: UInt64
+    public var match: UInt64
     /// Up to here the log equals the leader's, but may not be durable yet: these entries need not be sent again.
-    package var received: UInt64
+    public var received: UInt64
     /// The commit index the member knows.
-    package var commit: UInt64
+    public var commit: UInt64
     /// The latest round it has heard of.
-    package var round: UInt64
+    public var round: UInt64
 }
 
 /// A member's answer to entries that did not fit: where its log may agree with the leader's.
-package struct AppendRefusal: Equatable, Sendable {
+public struct AppendRefusal: Equatable, Sendable {
     /// The index before the refused entries.
-    package var previousIndex: UInt64
+    public var previousIndex: UInt64
     /// The member's last entry before `previousIndex` whose term is not above the expected one.
-    package var hint: LogPosition
+    public var hint: LogPosition
     /// The latest round the member has heard of.
-    package var round: UInt64
+    public var round: UInt64
 }
 
 /// A candidate's request.
-package struct VoteRequest: Equatable, Sendable {
+public struct VoteRequest: Equatable, Sendable {
     /// Only asks what the answer would be; the term asked for is the message's plus one.
-    package var isPreVote: Bool
+    public var isPreVote: Bool
     /// The leader itself asked for this election, so that hearing from it is no reason to refuse (thesis §4.2.3).
-    package var isTransfer: Bool
+    public var isTransfer: Bool
     /// The candidate's last entry.
-    package var last: LogPosition
+    public var last: LogPosition
 }
 
 /// An answer to a candidate.
-package struct VoteReply: Equatable, Sendable {
+public struct VoteReply: Equatable, Sendable {
     /// Whether a pre-vote was asked for.
-    package var isPreVote: Bool
+    public var isPreVote: Bool
     /// The term that was asked for.
-    package var candidacy: UInt64
+    public var candidacy: UInt64
     /// Whether the vote is given.
-    package var isGranted: Bool
+    public var isGranted: Bool
 }
 
 /// A member's state, from which the receiver can tell that it is behind or no longer leads.
 ///
 /// When a node comes back, each group sends one status to its members there; the owner may put many into one frame.
-package struct GroupStatus: Equatable, Sendable {
+public struct GroupStatus: Equatable, Sendable {
     /// The leader the member follows, itself when it leads; nil when it knows none that is alive.
-    package var leader: MemberID?
+    public var leader: MemberID?
     /// Its last entry.
-    package var last: LogPosition
+    public var last: LogPosition
     /// Its commit index.
-    package var commit: UInt64
+    public var commit: UInt64
 }
 
 /// A piece of a snapshot.
-package struct SnapshotChunk: Equatable, Sendable {
+public struct SnapshotChunk: Equatable, Sendable {
     /// The snapshot's position and membership.
-    package var mark: SnapshotMark
+    public var mark: SnapshotMark
     /// Where in the snapshot the bytes belong.
-    package var offset: UInt64
+    public var offset: UInt64
     /// The bytes; the owner may refer to them instead, as in an entry.
-    package var payload: RaftPayload
+    public var payload: RaftPayload
     /// Whether it is the last piece.
-    package var isLast: Bool
+    public var isLast: Bool
 }
 
 /// How much of a snapshot has arrived.
-package struct SnapshotReply: Equatable, Sendable {
+public struct SnapshotReply: Equatable, Sendable {
     /// The index of the snapshot.
-    package var index: UInt64
+    public var index: UInt64
     /// The offset that is wanted next.
-    package var nextOffset: UInt64
+    public var nextOffset: UInt64
     /// Whether all of it is here and being installed.
-    package var isComplete: Bool
+    public var isComplete: Bool
 }

@@ -1,6 +1,6 @@
 /// Why bytes are not a frame; each is a FRAME_ERROR, 501 (AMQP 0-9-1 §4.2.3).
 @frozen
-package enum FrameError: Error, Hashable, Sendable {
+public enum FrameError: Error, Hashable, Sendable {
     /// The payload, of this many octets, is larger than was negotiated. Thrown as soon as the frame's header is there.
     case tooLarge(UInt32)
     /// The octet behind the payload is not `FrameEnd.octet`.

@@ -1,23 +1,23 @@
-import WarrenBasics
+public import WarrenBasics
 
 /// The seven octets before a frame's payload (AMQP 0-9-1 §4.2.3), not validated: the type may not exist.
 @frozen
-package struct FrameHeader: Hashable, Sendable {
+public struct FrameHeader: Hashable, Sendable {
     /// Octets before the payload: type, channel, size.
-    package static let byteCount = 7
+    public static let byteCount = 7
     /// Octets that a frame adds to its payload: this header and the end octet.
-    package static let overhead = 8
+    public static let overhead = 8
 
     /// The type octet; see `FrameType`.
-    package let type: UInt8
+    public let type: UInt8
     /// The channel it belongs to; 0 is the connection itself.
-    package let channel: UInt16
+    public let channel: UInt16
     /// Octets of the payload.
-    package let size: UInt32
+    public let size: UInt32
 
     /// The header at the start of `bytes`; nil when it is not complete.
     @inlinable @inline(__always)
-    package init?(_ bytes: UnsafeRawBufferPointer) {
+    public init?(_ bytes: UnsafeRawBufferPointer) {
         var reader = ByteReader(bytes)
         guard bytes.count >= FrameHeader.byteCount, let type = reader.uint8(), let channel = reader.uint16(.big),
             let size = reader.uint32(.big)
@@ -27,6 +27,7 @@ package struct FrameHeader: Hashable, Sendable {
 }
 
 /// The octet that ends every frame (AMQP 0-9-1 §4.2.3).
-package enum FrameEnd {
-    package static let octet: UInt8 = 0xCE
+public enum FrameEnd {
+    /// Its value.
+    public static let octet: UInt8 = 0xCE
 }

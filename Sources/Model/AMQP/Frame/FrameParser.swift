@@ -1,5 +1,5 @@
 /// Finds frames in received bytes, without copying or allocating.
-package enum FrameParser {
+public enum FrameParser {
     /// The frame at the start of `bytes`; nil when it is not complete.
     ///
     /// `maxFrameSize` is the negotiated limit of a whole frame in octets; 0 means none. The checks come in RabbitMQ's
@@ -7,7 +7,7 @@ package enum FrameParser {
     /// of `maxFrameSize` octets, for clients that count only the payload.
     /// - Throws: If the frame is too large, does not end with the end octet, or is of an unknown type.
     @inlinable @inline(__always)
-    package static func next(
+    public static func next(
         _ bytes: UnsafeRawBufferPointer, maxFrameSize: UInt32
     ) throws(FrameError) -> ParsedFrame? {
         guard let header = FrameHeader(bytes), let start = bytes.baseAddress else { return nil }

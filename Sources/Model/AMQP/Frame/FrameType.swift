@@ -1,6 +1,7 @@
 /// What a frame carries (AMQP 0-9-1 §4.2.3).
 @frozen
-package enum FrameType: UInt8, Sendable {
+public enum FrameType: UInt8, Sendable {
+    /// A method.
     case method = 1
     /// The header of a content.
     case header = 2

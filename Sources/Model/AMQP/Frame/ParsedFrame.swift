@@ -1,11 +1,12 @@
 /// One whole frame, in borrowed bytes.
 @frozen
-package struct ParsedFrame {
+public struct ParsedFrame {
     /// What it carries.
-    package let type: FrameType
+    public let type: FrameType
     /// The channel it belongs to; 0 is the connection itself.
-    package let channel: UInt16
-    package let payload: UnsafeRawBufferPointer
+    public let channel: UInt16
+    /// Its payload.
+    public let payload: UnsafeRawBufferPointer
 
     @inlinable
     init(type: FrameType, channel: UInt16, payload: UnsafeRawBufferPointer) {
@@ -16,5 +17,5 @@ package struct ParsedFrame {
 
     /// Octets of the whole frame.
     @inlinable
-    package var byteCount: Int { payload.count + FrameHeader.overhead }
+    public var byteCount: Int { payload.count + FrameHeader.overhead }
 }

@@ -1,13 +1,13 @@
 /// The eight octets with which a client begins (AMQP 0-9-1 §4.2.2).
-package enum ProtocolHeader {
+public enum ProtocolHeader {
     /// "AMQP", 0, 0-9-1.
-    package static let bytes: [UInt8] = [0x41, 0x4D, 0x51, 0x50, 0, 0, 9, 1]
+    public static let bytes: [UInt8] = [0x41, 0x4D, 0x51, 0x50, 0, 0, 9, 1]
     /// The header of AMQP 0-9. Perl's clients send it and then speak 0-9-1, and RabbitMQ takes it for that.
     private static let former: [UInt8] = [0x41, 0x4D, 0x51, 0x50, 1, 1, 0, 9]
 
     /// What the first bytes of a connection are.
     @frozen
-    package enum Outcome: Sendable {
+    public enum Outcome: Sendable {
         /// Too few to tell.
         case incomplete
         /// AMQP 0-9-1; eight octets.
@@ -17,7 +17,7 @@ package enum ProtocolHeader {
     }
 
     /// Compares the first bytes of a connection.
-    package static func parse(_ received: UnsafeRawBufferPointer) -> Outcome {
+    public static func parse(_ received: UnsafeRawBufferPointer) -> Outcome {
         let known = received.prefix(bytes.count)
         guard bytes.starts(with: known) || former.starts(with: known) else { return .other }
         return known.count == bytes.count ? .amqp091 : .incomplete

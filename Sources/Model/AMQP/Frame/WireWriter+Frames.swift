@@ -2,7 +2,7 @@
 extension WireWriter {
     /// Writes a frame around what `payload` writes.
     @inlinable @inline(__always)
-    package mutating func writeFrame(
+    public mutating func writeFrame(
         _ type: FrameType, channel: UInt16, payload: (inout WireWriter) -> Void
     ) {
         write(type.rawValue)
@@ -16,16 +16,17 @@ extension WireWriter {
 
     /// Writes a method in a frame.
     @inlinable
-    package mutating func writeMethodFrame(_ method: some MethodPayload, channel: UInt16) {
+    public mutating func writeMethodFrame(_ method: some MethodPayload, channel: UInt16) {
         writeFrame(.method, channel: channel) { method.encode(into: &$0) }
     }
 
-    package mutating func writeHeartbeat() { writeFrame(.heartbeat, channel: 0) { _ in } }
+    /// Writes a heartbeat.
+    public mutating func writeHeartbeat() { writeFrame(.heartbeat, channel: 0) { _ in } }
 
     /// Writes a content: its header's payload, then its body in frames of at most `frameMax` octets (0: no limit).
     ///
     /// A limit below nine octets counts as nine: each frame must carry some payload.
-    package mutating func writeContent(
+    public mutating func writeContent(
         header: UnsafeRawBufferPointer, body: UnsafeRawBufferPointer, channel: UInt16, frameMax: UInt32
     ) {
         writeFrame(.header, channel: channel) { $0.write(header) }

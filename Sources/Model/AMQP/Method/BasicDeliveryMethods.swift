@@ -1,14 +1,18 @@
 /// `basic.return` (AMQP 0-9-1 §1.8).
-package struct BasicReturn: MethodPayload, Hashable, Sendable {
+public struct BasicReturn: MethodPayload, Hashable, Sendable {
     /// Class 60, method 50.
-    package static let id = MethodID(classID: 60, methodID: 50)
-    package var replyCode: UInt16
-    package var replyText: String
-    package var exchange: String
-    package var routingKey: String
+    public static let id = MethodID(classID: 60, methodID: 50)
+    /// Reply code.
+    public var replyCode: UInt16
+    /// Reply text.
+    public var replyText: String
+    /// The exchange.
+    public var exchange: String
+    /// The routing key.
+    public var routingKey: String
 
     /// A method with these arguments.
-    package init(replyCode: UInt16 = 0, replyText: String = "", exchange: String = "", routingKey: String = "") {
+    public init(replyCode: UInt16 = 0, replyText: String = "", exchange: String = "", routingKey: String = "") {
         self.replyCode = replyCode
         self.replyText = replyText
         self.exchange = exchange
@@ -16,7 +20,7 @@ package struct BasicReturn: MethodPayload, Hashable, Sendable {
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         replyCode = try reader.readUInt16()
         replyText = try reader.readShortString()
         exchange = try reader.readShortString()
@@ -24,7 +28,7 @@ package struct BasicReturn: MethodPayload, Hashable, Sendable {
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.write(replyCode)
         writer.writeShortString(replyText)
         writer.writeShortString(exchange)
@@ -33,20 +37,22 @@ package struct BasicReturn: MethodPayload, Hashable, Sendable {
 }
 
 /// `basic.deliver` (AMQP 0-9-1 §1.8).
-package struct BasicDeliver: MethodPayload, Hashable, Sendable {
+public struct BasicDeliver: MethodPayload, Hashable, Sendable {
     /// Class 60, method 60.
-    package static let id = MethodID(classID: 60, methodID: 60)
+    public static let id = MethodID(classID: 60, methodID: 60)
     /// The consumer's name on its channel.
-    package var consumerTag: String
+    public var consumerTag: String
     /// Number of the delivery on its channel.
-    package var deliveryTag: UInt64
+    public var deliveryTag: UInt64
     /// Whether it was delivered before.
-    package var redelivered: Bool
-    package var exchange: String
-    package var routingKey: String
+    public var redelivered: Bool
+    /// The exchange.
+    public var exchange: String
+    /// The routing key.
+    public var routingKey: String
 
     /// A method with these arguments.
-    package init(
+    public init(
         consumerTag: String = "", deliveryTag: UInt64, redelivered: Bool = false, exchange: String = "",
         routingKey: String = ""
     ) {
@@ -58,7 +64,7 @@ package struct BasicDeliver: MethodPayload, Hashable, Sendable {
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         consumerTag = try reader.readShortString()
         deliveryTag = try reader.readUInt64()
         let bits = try reader.readUInt8()
@@ -68,7 +74,7 @@ package struct BasicDeliver: MethodPayload, Hashable, Sendable {
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.writeShortString(consumerTag)
         writer.write(deliveryTag)
         writer.write(UInt8(redelivered ? 1 : 0))
@@ -78,21 +84,22 @@ package struct BasicDeliver: MethodPayload, Hashable, Sendable {
 }
 
 /// `basic.get` (AMQP 0-9-1 §1.8).
-package struct BasicGet: MethodPayload, Hashable, Sendable {
+public struct BasicGet: MethodPayload, Hashable, Sendable {
     /// Class 60, method 70.
-    package static let id = MethodID(classID: 60, methodID: 70)
-    package var queue: String
+    public static let id = MethodID(classID: 60, methodID: 70)
+    /// The queue.
+    public var queue: String
     /// Automatic acknowledgement.
-    package var noAck: Bool
+    public var noAck: Bool
 
     /// A method with these arguments.
-    package init(queue: String = "", noAck: Bool = false) {
+    public init(queue: String = "", noAck: Bool = false) {
         self.queue = queue
         self.noAck = noAck
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readUInt16()
         queue = try reader.readShortString()
         let bits = try reader.readUInt8()
@@ -100,7 +107,7 @@ package struct BasicGet: MethodPayload, Hashable, Sendable {
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt16(0))
         writer.writeShortString(queue)
         writer.write(UInt8(noAck ? 1 : 0))
@@ -108,20 +115,22 @@ package struct BasicGet: MethodPayload, Hashable, Sendable {
 }
 
 /// `basic.get-ok` (AMQP 0-9-1 §1.8).
-package struct BasicGetOK: MethodPayload, Hashable, Sendable {
+public struct BasicGetOK: MethodPayload, Hashable, Sendable {
     /// Class 60, method 71.
-    package static let id = MethodID(classID: 60, methodID: 71)
+    public static let id = MethodID(classID: 60, methodID: 71)
     /// Number of the delivery on its channel.
-    package var deliveryTag: UInt64
+    public var deliveryTag: UInt64
     /// Whether it was delivered before.
-    package var redelivered: Bool
-    package var exchange: String
-    package var routingKey: String
+    public var redelivered: Bool
+    /// The exchange.
+    public var exchange: String
+    /// The routing key.
+    public var routingKey: String
     /// Messages left in the queue.
-    package var messageCount: UInt32
+    public var messageCount: UInt32
 
     /// A method with these arguments.
-    package init(
+    public init(
         deliveryTag: UInt64, redelivered: Bool = false, exchange: String = "", routingKey: String = "",
         messageCount: UInt32 = 0
     ) {
@@ -133,7 +142,7 @@ package struct BasicGetOK: MethodPayload, Hashable, Sendable {
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         deliveryTag = try reader.readUInt64()
         let bits = try reader.readUInt8()
         redelivered = bits & 1 != 0
@@ -143,7 +152,7 @@ package struct BasicGetOK: MethodPayload, Hashable, Sendable {
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.write(deliveryTag)
         writer.write(UInt8(redelivered ? 1 : 0))
         writer.writeShortString(exchange)
@@ -153,159 +162,159 @@ package struct BasicGetOK: MethodPayload, Hashable, Sendable {
 }
 
 /// `basic.get-empty` (AMQP 0-9-1 §1.8).
-package struct BasicGetEmpty: MethodPayload, Hashable, Sendable {
+public struct BasicGetEmpty: MethodPayload, Hashable, Sendable {
     /// Class 60, method 72.
-    package static let id = MethodID(classID: 60, methodID: 72)
+    public static let id = MethodID(classID: 60, methodID: 72)
 
     /// A method with these arguments.
-    package init() {}
+    public init() {}
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readShortBytes()
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt8(0))
     }
 }
 
 /// `basic.ack` (AMQP 0-9-1 §1.8).
-package struct BasicAck: MethodPayload, Hashable, Sendable {
+public struct BasicAck: MethodPayload, Hashable, Sendable {
     /// Class 60, method 80.
-    package static let id = MethodID(classID: 60, methodID: 80)
+    public static let id = MethodID(classID: 60, methodID: 80)
     /// Number of the delivery on its channel.
-    package var deliveryTag: UInt64
+    public var deliveryTag: UInt64
     /// All up to this tag.
-    package var multiple: Bool
+    public var multiple: Bool
 
     /// A method with these arguments.
-    package init(deliveryTag: UInt64, multiple: Bool = false) {
+    public init(deliveryTag: UInt64, multiple: Bool = false) {
         self.deliveryTag = deliveryTag
         self.multiple = multiple
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         deliveryTag = try reader.readUInt64()
         let bits = try reader.readUInt8()
         multiple = bits & 1 != 0
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.write(deliveryTag)
         writer.write(UInt8(multiple ? 1 : 0))
     }
 }
 
 /// `basic.reject` (AMQP 0-9-1 §1.8).
-package struct BasicReject: MethodPayload, Hashable, Sendable {
+public struct BasicReject: MethodPayload, Hashable, Sendable {
     /// Class 60, method 90.
-    package static let id = MethodID(classID: 60, methodID: 90)
+    public static let id = MethodID(classID: 60, methodID: 90)
     /// Number of the delivery on its channel.
-    package var deliveryTag: UInt64
+    public var deliveryTag: UInt64
     /// Requeue the message instead of dropping or dead-lettering it.
-    package var requeue: Bool
+    public var requeue: Bool
 
     /// A method with these arguments.
-    package init(deliveryTag: UInt64, requeue: Bool = true) {
+    public init(deliveryTag: UInt64, requeue: Bool = true) {
         self.deliveryTag = deliveryTag
         self.requeue = requeue
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         deliveryTag = try reader.readUInt64()
         let bits = try reader.readUInt8()
         requeue = bits & 1 != 0
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.write(deliveryTag)
         writer.write(UInt8(requeue ? 1 : 0))
     }
 }
 
 /// `basic.recover-async` (AMQP 0-9-1 §1.8).
-package struct BasicRecoverAsync: MethodPayload, Hashable, Sendable {
+public struct BasicRecoverAsync: MethodPayload, Hashable, Sendable {
     /// Class 60, method 100.
-    package static let id = MethodID(classID: 60, methodID: 100)
+    public static let id = MethodID(classID: 60, methodID: 100)
     /// Requeue the messages instead of redelivering them to the same consumer.
-    package var requeue: Bool
+    public var requeue: Bool
 
     /// A method with these arguments.
-    package init(requeue: Bool = false) {
+    public init(requeue: Bool = false) {
         self.requeue = requeue
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         let bits = try reader.readUInt8()
         requeue = bits & 1 != 0
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt8(requeue ? 1 : 0))
     }
 }
 
 /// `basic.recover` (AMQP 0-9-1 §1.8).
-package struct BasicRecover: MethodPayload, Hashable, Sendable {
+public struct BasicRecover: MethodPayload, Hashable, Sendable {
     /// Class 60, method 110.
-    package static let id = MethodID(classID: 60, methodID: 110)
+    public static let id = MethodID(classID: 60, methodID: 110)
     /// Requeue the messages instead of redelivering them to the same consumer.
-    package var requeue: Bool
+    public var requeue: Bool
 
     /// A method with these arguments.
-    package init(requeue: Bool = false) {
+    public init(requeue: Bool = false) {
         self.requeue = requeue
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         let bits = try reader.readUInt8()
         requeue = bits & 1 != 0
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt8(requeue ? 1 : 0))
     }
 }
 
 /// `basic.recover-ok` (AMQP 0-9-1 §1.8).
-package struct BasicRecoverOK: EmptyMethod, Hashable, Sendable {
+public struct BasicRecoverOK: EmptyMethod, Hashable, Sendable {
     /// Class 60, method 111.
-    package static let id = MethodID(classID: 60, methodID: 111)
+    public static let id = MethodID(classID: 60, methodID: 111)
 
     /// The method has no arguments.
-    package init() {}
+    public init() {}
 }
 
 /// `basic.nack` (AMQP 0-9-1 §1.8).
-package struct BasicNack: MethodPayload, Hashable, Sendable {
+public struct BasicNack: MethodPayload, Hashable, Sendable {
     /// Class 60, method 120.
-    package static let id = MethodID(classID: 60, methodID: 120)
+    public static let id = MethodID(classID: 60, methodID: 120)
     /// Number of the delivery on its channel.
-    package var deliveryTag: UInt64
+    public var deliveryTag: UInt64
     /// All up to this tag.
-    package var multiple: Bool
+    public var multiple: Bool
     /// Requeue the messages instead of dropping or dead-lettering them.
-    package var requeue: Bool
+    public var requeue: Bool
 
     /// A method with these arguments.
-    package init(deliveryTag: UInt64, multiple: Bool = false, requeue: Bool = true) {
+    public init(deliveryTag: UInt64, multiple: Bool = false, requeue: Bool = true) {
         self.deliveryTag = deliveryTag
         self.multiple = multiple
         self.requeue = requeue
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         deliveryTag = try reader.readUInt64()
         let bits = try reader.readUInt8()
         multiple = bits & 1 != 0
@@ -313,7 +322,7 @@ package struct BasicNack: MethodPayload, Hashable, Sendable {
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.write(deliveryTag)
         writer.write(UInt8((multiple ? 1 : 0) | (requeue ? 2 : 0)))
     }

@@ -1,23 +1,23 @@
 /// `basic.qos` (AMQP 0-9-1 §1.8).
-package struct BasicQos: MethodPayload, Hashable, Sendable {
+public struct BasicQos: MethodPayload, Hashable, Sendable {
     /// Class 60, method 10.
-    package static let id = MethodID(classID: 60, methodID: 10)
+    public static let id = MethodID(classID: 60, methodID: 10)
     /// Prefetch window in octets; 0 means no limit.
-    package var prefetchSize: UInt32
+    public var prefetchSize: UInt32
     /// Prefetch window in messages; 0 means no limit.
-    package var prefetchCount: UInt16
+    public var prefetchCount: UInt16
     /// One limit for the whole channel instead of one for each consumer (RabbitMQ's meaning).
-    package var global: Bool
+    public var global: Bool
 
     /// A method with these arguments.
-    package init(prefetchSize: UInt32 = 0, prefetchCount: UInt16 = 0, global: Bool = false) {
+    public init(prefetchSize: UInt32 = 0, prefetchCount: UInt16 = 0, global: Bool = false) {
         self.prefetchSize = prefetchSize
         self.prefetchCount = prefetchCount
         self.global = global
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         prefetchSize = try reader.readUInt32()
         prefetchCount = try reader.readUInt16()
         let bits = try reader.readUInt8()
@@ -25,7 +25,7 @@ package struct BasicQos: MethodPayload, Hashable, Sendable {
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.write(prefetchSize)
         writer.write(prefetchCount)
         writer.write(UInt8(global ? 1 : 0))
@@ -33,34 +33,35 @@ package struct BasicQos: MethodPayload, Hashable, Sendable {
 }
 
 /// `basic.qos-ok` (AMQP 0-9-1 §1.8).
-package struct BasicQosOK: EmptyMethod, Hashable, Sendable {
+public struct BasicQosOK: EmptyMethod, Hashable, Sendable {
     /// Class 60, method 11.
-    package static let id = MethodID(classID: 60, methodID: 11)
+    public static let id = MethodID(classID: 60, methodID: 11)
 
     /// The method has no arguments.
-    package init() {}
+    public init() {}
 }
 
 /// `basic.consume` (AMQP 0-9-1 §1.8).
-package struct BasicConsume: MethodPayload, Hashable, Sendable {
+public struct BasicConsume: MethodPayload, Hashable, Sendable {
     /// Class 60, method 20.
-    package static let id = MethodID(classID: 60, methodID: 20)
-    package var queue: String
+    public static let id = MethodID(classID: 60, methodID: 20)
+    /// The queue.
+    public var queue: String
     /// The consumer's name on its channel.
-    package var consumerTag: String
+    public var consumerTag: String
     /// Do not deliver messages that this connection published.
-    package var noLocal: Bool
+    public var noLocal: Bool
     /// Automatic acknowledgement.
-    package var noAck: Bool
+    public var noAck: Bool
     /// No other consumer may read the queue.
-    package var exclusive: Bool
+    public var exclusive: Bool
     /// No reply is wanted.
-    package var noWait: Bool
+    public var noWait: Bool
     /// Optional arguments.
-    package var arguments: FieldTable
+    public var arguments: FieldTable
 
     /// A method with these arguments.
-    package init(
+    public init(
         queue: String = "", consumerTag: String = "", noLocal: Bool = false, noAck: Bool = false,
         exclusive: Bool = false, noWait: Bool = false, arguments: FieldTable = FieldTable()
     ) {
@@ -74,7 +75,7 @@ package struct BasicConsume: MethodPayload, Hashable, Sendable {
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readUInt16()
         queue = try reader.readShortString()
         consumerTag = try reader.readShortString()
@@ -87,7 +88,7 @@ package struct BasicConsume: MethodPayload, Hashable, Sendable {
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt16(0))
         writer.writeShortString(queue)
         writer.writeShortString(consumerTag)
@@ -97,93 +98,95 @@ package struct BasicConsume: MethodPayload, Hashable, Sendable {
 }
 
 /// `basic.consume-ok` (AMQP 0-9-1 §1.8).
-package struct BasicConsumeOK: MethodPayload, Hashable, Sendable {
+public struct BasicConsumeOK: MethodPayload, Hashable, Sendable {
     /// Class 60, method 21.
-    package static let id = MethodID(classID: 60, methodID: 21)
+    public static let id = MethodID(classID: 60, methodID: 21)
     /// The consumer's name on its channel.
-    package var consumerTag: String
+    public var consumerTag: String
 
     /// A method with these arguments.
-    package init(consumerTag: String = "") {
+    public init(consumerTag: String = "") {
         self.consumerTag = consumerTag
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         consumerTag = try reader.readShortString()
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.writeShortString(consumerTag)
     }
 }
 
 /// `basic.cancel` (AMQP 0-9-1 §1.8).
-package struct BasicCancel: MethodPayload, Hashable, Sendable {
+public struct BasicCancel: MethodPayload, Hashable, Sendable {
     /// Class 60, method 30.
-    package static let id = MethodID(classID: 60, methodID: 30)
+    public static let id = MethodID(classID: 60, methodID: 30)
     /// The consumer's name on its channel.
-    package var consumerTag: String
+    public var consumerTag: String
     /// No reply is wanted.
-    package var noWait: Bool
+    public var noWait: Bool
 
     /// A method with these arguments.
-    package init(consumerTag: String = "", noWait: Bool = false) {
+    public init(consumerTag: String = "", noWait: Bool = false) {
         self.consumerTag = consumerTag
         self.noWait = noWait
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         consumerTag = try reader.readShortString()
         let bits = try reader.readUInt8()
         noWait = bits & 1 != 0
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.writeShortString(consumerTag)
         writer.write(UInt8(noWait ? 1 : 0))
     }
 }
 
 /// `basic.cancel-ok` (AMQP 0-9-1 §1.8).
-package struct BasicCancelOK: MethodPayload, Hashable, Sendable {
+public struct BasicCancelOK: MethodPayload, Hashable, Sendable {
     /// Class 60, method 31.
-    package static let id = MethodID(classID: 60, methodID: 31)
+    public static let id = MethodID(classID: 60, methodID: 31)
     /// The consumer's name on its channel.
-    package var consumerTag: String
+    public var consumerTag: String
 
     /// A method with these arguments.
-    package init(consumerTag: String = "") {
+    public init(consumerTag: String = "") {
         self.consumerTag = consumerTag
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         consumerTag = try reader.readShortString()
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.writeShortString(consumerTag)
     }
 }
 
 /// `basic.publish` (AMQP 0-9-1 §1.8).
-package struct BasicPublish: MethodPayload, Hashable, Sendable {
+public struct BasicPublish: MethodPayload, Hashable, Sendable {
     /// Class 60, method 40.
-    package static let id = MethodID(classID: 60, methodID: 40)
-    package var exchange: String
-    package var routingKey: String
+    public static let id = MethodID(classID: 60, methodID: 40)
+    /// The exchange.
+    public var exchange: String
+    /// The routing key.
+    public var routingKey: String
     /// Return the message if no queue takes it.
-    package var mandatory: Bool
+    public var mandatory: Bool
     /// Return the message if no consumer takes it at once.
-    package var immediate: Bool
+    public var immediate: Bool
 
     /// A method with these arguments.
-    package init(exchange: String = "", routingKey: String = "", mandatory: Bool = false, immediate: Bool = false) {
+    public init(exchange: String = "", routingKey: String = "", mandatory: Bool = false, immediate: Bool = false) {
         self.exchange = exchange
         self.routingKey = routingKey
         self.mandatory = mandatory
@@ -191,7 +194,7 @@ package struct BasicPublish: MethodPayload, Hashable, Sendable {
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readUInt16()
         exchange = try reader.readShortString()
         routingKey = try reader.readShortString()
@@ -201,7 +204,7 @@ package struct BasicPublish: MethodPayload, Hashable, Sendable {
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt16(0))
         writer.writeShortString(exchange)
         writer.writeShortString(routingKey)

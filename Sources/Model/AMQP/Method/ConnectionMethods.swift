@@ -1,20 +1,20 @@
 /// `connection.start` (AMQP 0-9-1 §1.4).
-package struct ConnectionStart: MethodPayload, Hashable, Sendable {
+public struct ConnectionStart: MethodPayload, Hashable, Sendable {
     /// Class 10, method 10.
-    package static let id = MethodID(classID: 10, methodID: 10)
+    public static let id = MethodID(classID: 10, methodID: 10)
     /// Major version of the protocol, 0.
-    package var versionMajor: UInt8
+    public var versionMajor: UInt8
     /// Minor version of the protocol, 9.
-    package var versionMinor: UInt8
+    public var versionMinor: UInt8
     /// The server's properties: product, version, capabilities.
-    package var serverProperties: FieldTable
+    public var serverProperties: FieldTable
     /// SASL mechanisms, separated by spaces.
-    package var mechanisms: [UInt8]
+    public var mechanisms: [UInt8]
     /// Locales, separated by spaces.
-    package var locales: [UInt8]
+    public var locales: [UInt8]
 
     /// A method with these arguments.
-    package init(
+    public init(
         versionMajor: UInt8, versionMinor: UInt8, serverProperties: FieldTable = FieldTable(),
         mechanisms: [UInt8] = [], locales: [UInt8] = []
     ) {
@@ -26,7 +26,7 @@ package struct ConnectionStart: MethodPayload, Hashable, Sendable {
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         versionMajor = try reader.readUInt8()
         versionMinor = try reader.readUInt8()
         serverProperties = try reader.readTable()
@@ -35,7 +35,7 @@ package struct ConnectionStart: MethodPayload, Hashable, Sendable {
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.write(versionMajor)
         writer.write(versionMinor)
         writer.write(serverProperties)
@@ -45,20 +45,20 @@ package struct ConnectionStart: MethodPayload, Hashable, Sendable {
 }
 
 /// `connection.start-ok` (AMQP 0-9-1 §1.4).
-package struct ConnectionStartOK: MethodPayload, Hashable, Sendable {
+public struct ConnectionStartOK: MethodPayload, Hashable, Sendable {
     /// Class 10, method 11.
-    package static let id = MethodID(classID: 10, methodID: 11)
+    public static let id = MethodID(classID: 10, methodID: 11)
     /// The client's properties: product, version, capabilities.
-    package var clientProperties: FieldTable
+    public var clientProperties: FieldTable
     /// The SASL mechanism chosen.
-    package var mechanism: String
+    public var mechanism: String
     /// The SASL response.
-    package var response: [UInt8]
+    public var response: [UInt8]
     /// The locale chosen.
-    package var locale: String
+    public var locale: String
 
     /// A method with these arguments.
-    package init(
+    public init(
         clientProperties: FieldTable = FieldTable(), mechanism: String = "", response: [UInt8] = [],
         locale: String = ""
     ) {
@@ -69,7 +69,7 @@ package struct ConnectionStartOK: MethodPayload, Hashable, Sendable {
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         clientProperties = try reader.readTable()
         mechanism = try reader.readShortString()
         response = try reader.readLongByteArray()
@@ -77,7 +77,7 @@ package struct ConnectionStartOK: MethodPayload, Hashable, Sendable {
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.write(clientProperties)
         writer.writeShortString(mechanism)
         writer.write(long: response)
@@ -86,78 +86,78 @@ package struct ConnectionStartOK: MethodPayload, Hashable, Sendable {
 }
 
 /// `connection.secure` (AMQP 0-9-1 §1.4).
-package struct ConnectionSecure: MethodPayload, Hashable, Sendable {
+public struct ConnectionSecure: MethodPayload, Hashable, Sendable {
     /// Class 10, method 20.
-    package static let id = MethodID(classID: 10, methodID: 20)
+    public static let id = MethodID(classID: 10, methodID: 20)
     /// The SASL challenge.
-    package var challenge: [UInt8]
+    public var challenge: [UInt8]
 
     /// A method with these arguments.
-    package init(challenge: [UInt8] = []) {
+    public init(challenge: [UInt8] = []) {
         self.challenge = challenge
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         challenge = try reader.readLongByteArray()
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.write(long: challenge)
     }
 }
 
 /// `connection.secure-ok` (AMQP 0-9-1 §1.4).
-package struct ConnectionSecureOK: MethodPayload, Hashable, Sendable {
+public struct ConnectionSecureOK: MethodPayload, Hashable, Sendable {
     /// Class 10, method 21.
-    package static let id = MethodID(classID: 10, methodID: 21)
+    public static let id = MethodID(classID: 10, methodID: 21)
     /// The SASL response.
-    package var response: [UInt8]
+    public var response: [UInt8]
 
     /// A method with these arguments.
-    package init(response: [UInt8] = []) {
+    public init(response: [UInt8] = []) {
         self.response = response
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         response = try reader.readLongByteArray()
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.write(long: response)
     }
 }
 
 /// `connection.tune` (AMQP 0-9-1 §1.4).
-package struct ConnectionTune: MethodPayload, Hashable, Sendable {
+public struct ConnectionTune: MethodPayload, Hashable, Sendable {
     /// Class 10, method 30.
-    package static let id = MethodID(classID: 10, methodID: 30)
+    public static let id = MethodID(classID: 10, methodID: 30)
     /// Most channels; 0 means no limit.
-    package var channelMax: UInt16
+    public var channelMax: UInt16
     /// Largest frame in octets; 0 means no limit.
-    package var frameMax: UInt32
+    public var frameMax: UInt32
     /// Seconds between heartbeats; 0 means none.
-    package var heartbeat: UInt16
+    public var heartbeat: UInt16
 
     /// A method with these arguments.
-    package init(channelMax: UInt16 = 0, frameMax: UInt32 = 0, heartbeat: UInt16 = 0) {
+    public init(channelMax: UInt16 = 0, frameMax: UInt32 = 0, heartbeat: UInt16 = 0) {
         self.channelMax = channelMax
         self.frameMax = frameMax
         self.heartbeat = heartbeat
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         channelMax = try reader.readUInt16()
         frameMax = try reader.readUInt32()
         heartbeat = try reader.readUInt16()
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.write(channelMax)
         writer.write(frameMax)
         writer.write(heartbeat)
@@ -165,32 +165,32 @@ package struct ConnectionTune: MethodPayload, Hashable, Sendable {
 }
 
 /// `connection.tune-ok` (AMQP 0-9-1 §1.4).
-package struct ConnectionTuneOK: MethodPayload, Hashable, Sendable {
+public struct ConnectionTuneOK: MethodPayload, Hashable, Sendable {
     /// Class 10, method 31.
-    package static let id = MethodID(classID: 10, methodID: 31)
+    public static let id = MethodID(classID: 10, methodID: 31)
     /// Most channels; 0 means no limit.
-    package var channelMax: UInt16
+    public var channelMax: UInt16
     /// Largest frame in octets; 0 means no limit.
-    package var frameMax: UInt32
+    public var frameMax: UInt32
     /// Seconds between heartbeats; 0 means none.
-    package var heartbeat: UInt16
+    public var heartbeat: UInt16
 
     /// A method with these arguments.
-    package init(channelMax: UInt16 = 0, frameMax: UInt32 = 0, heartbeat: UInt16 = 0) {
+    public init(channelMax: UInt16 = 0, frameMax: UInt32 = 0, heartbeat: UInt16 = 0) {
         self.channelMax = channelMax
         self.frameMax = frameMax
         self.heartbeat = heartbeat
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         channelMax = try reader.readUInt16()
         frameMax = try reader.readUInt32()
         heartbeat = try reader.readUInt16()
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.write(channelMax)
         writer.write(frameMax)
         writer.write(heartbeat)
@@ -198,25 +198,26 @@ package struct ConnectionTuneOK: MethodPayload, Hashable, Sendable {
 }
 
 /// `connection.open` (AMQP 0-9-1 §1.4).
-package struct ConnectionOpen: MethodPayload, Hashable, Sendable {
+public struct ConnectionOpen: MethodPayload, Hashable, Sendable {
     /// Class 10, method 40.
-    package static let id = MethodID(classID: 10, methodID: 40)
-    package var virtualHost: String
+    public static let id = MethodID(classID: 10, methodID: 40)
+    /// The virtual host.
+    public var virtualHost: String
 
     /// A method with these arguments.
-    package init(virtualHost: String = "") {
+    public init(virtualHost: String = "") {
         self.virtualHost = virtualHost
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         virtualHost = try reader.readShortString()
         _ = try reader.readShortBytes()
         _ = try reader.readUInt8()
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.writeShortString(virtualHost)
         writer.write(UInt8(0))
         writer.write(UInt8(0))
@@ -224,37 +225,39 @@ package struct ConnectionOpen: MethodPayload, Hashable, Sendable {
 }
 
 /// `connection.open-ok` (AMQP 0-9-1 §1.4).
-package struct ConnectionOpenOK: MethodPayload, Hashable, Sendable {
+public struct ConnectionOpenOK: MethodPayload, Hashable, Sendable {
     /// Class 10, method 41.
-    package static let id = MethodID(classID: 10, methodID: 41)
+    public static let id = MethodID(classID: 10, methodID: 41)
 
     /// A method with these arguments.
-    package init() {}
+    public init() {}
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readShortBytes()
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt8(0))
     }
 }
 
 /// `connection.close` (AMQP 0-9-1 §1.4).
-package struct ConnectionClose: MethodPayload, Hashable, Sendable {
+public struct ConnectionClose: MethodPayload, Hashable, Sendable {
     /// Class 10, method 50.
-    package static let id = MethodID(classID: 10, methodID: 50)
-    package var replyCode: UInt16
-    package var replyText: String
+    public static let id = MethodID(classID: 10, methodID: 50)
+    /// Reply code.
+    public var replyCode: UInt16
+    /// Reply text.
+    public var replyText: String
     /// Class of the method that failed, or 0.
-    package var classID: UInt16
+    public var classID: UInt16
     /// Method that failed, or 0.
-    package var methodID: UInt16
+    public var methodID: UInt16
 
     /// A method with these arguments.
-    package init(replyCode: UInt16 = 0, replyText: String = "", classID: UInt16 = 0, methodID: UInt16 = 0) {
+    public init(replyCode: UInt16 = 0, replyText: String = "", classID: UInt16 = 0, methodID: UInt16 = 0) {
         self.replyCode = replyCode
         self.replyText = replyText
         self.classID = classID
@@ -262,7 +265,7 @@ package struct ConnectionClose: MethodPayload, Hashable, Sendable {
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         replyCode = try reader.readUInt16()
         replyText = try reader.readShortString()
         classID = try reader.readUInt16()
@@ -270,7 +273,7 @@ package struct ConnectionClose: MethodPayload, Hashable, Sendable {
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.write(replyCode)
         writer.writeShortString(replyText)
         writer.write(classID)
@@ -279,78 +282,79 @@ package struct ConnectionClose: MethodPayload, Hashable, Sendable {
 }
 
 /// `connection.close-ok` (AMQP 0-9-1 §1.4).
-package struct ConnectionCloseOK: EmptyMethod, Hashable, Sendable {
+public struct ConnectionCloseOK: EmptyMethod, Hashable, Sendable {
     /// Class 10, method 51.
-    package static let id = MethodID(classID: 10, methodID: 51)
+    public static let id = MethodID(classID: 10, methodID: 51)
 
     /// The method has no arguments.
-    package init() {}
+    public init() {}
 }
 
 /// `connection.blocked` (AMQP 0-9-1 §1.4).
-package struct ConnectionBlocked: MethodPayload, Hashable, Sendable {
+public struct ConnectionBlocked: MethodPayload, Hashable, Sendable {
     /// Class 10, method 60.
-    package static let id = MethodID(classID: 10, methodID: 60)
+    public static let id = MethodID(classID: 10, methodID: 60)
     /// Why.
-    package var reason: String
+    public var reason: String
 
     /// A method with these arguments.
-    package init(reason: String = "") {
+    public init(reason: String = "") {
         self.reason = reason
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         reason = try reader.readShortString()
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.writeShortString(reason)
     }
 }
 
 /// `connection.unblocked` (AMQP 0-9-1 §1.4).
-package struct ConnectionUnblocked: EmptyMethod, Hashable, Sendable {
+public struct ConnectionUnblocked: EmptyMethod, Hashable, Sendable {
     /// Class 10, method 61.
-    package static let id = MethodID(classID: 10, methodID: 61)
+    public static let id = MethodID(classID: 10, methodID: 61)
 
     /// The method has no arguments.
-    package init() {}
+    public init() {}
 }
 
 /// `connection.update-secret` (AMQP 0-9-1 §1.4).
-package struct ConnectionUpdateSecret: MethodPayload, Hashable, Sendable {
+public struct ConnectionUpdateSecret: MethodPayload, Hashable, Sendable {
     /// Class 10, method 70.
-    package static let id = MethodID(classID: 10, methodID: 70)
-    package var newSecret: [UInt8]
+    public static let id = MethodID(classID: 10, methodID: 70)
+    /// The new secret.
+    public var newSecret: [UInt8]
     /// Why.
-    package var reason: String
+    public var reason: String
 
     /// A method with these arguments.
-    package init(newSecret: [UInt8] = [], reason: String = "") {
+    public init(newSecret: [UInt8] = [], reason: String = "") {
         self.newSecret = newSecret
         self.reason = reason
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         newSecret = try reader.readLongByteArray()
         reason = try reader.readShortString()
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.write(long: newSecret)
         writer.writeShortString(reason)
     }
 }
 
 /// `connection.update-secret-ok` (AMQP 0-9-1 §1.4).
-package struct ConnectionUpdateSecretOK: EmptyMethod, Hashable, Sendable {
+public struct ConnectionUpdateSecretOK: EmptyMethod, Hashable, Sendable {
     /// Class 10, method 71.
-    package static let id = MethodID(classID: 10, methodID: 71)
+    public static let id = MethodID(classID: 10, methodID: 71)
 
     /// The method has no arguments.
-    package init() {}
+    public init() {}
 }

@@ -1,24 +1,26 @@
 /// `exchange.declare` (AMQP 0-9-1 §1.6).
-package struct ExchangeDeclare: MethodPayload, Hashable, Sendable {
+public struct ExchangeDeclare: MethodPayload, Hashable, Sendable {
     /// Class 40, method 10.
-    package static let id = MethodID(classID: 40, methodID: 10)
-    package var exchange: String
-    package var type: String
+    public static let id = MethodID(classID: 40, methodID: 10)
+    /// The exchange.
+    public var exchange: String
+    /// The exchange type.
+    public var type: String
     /// Only check that it exists.
-    package var passive: Bool
+    public var passive: Bool
     /// Survives a restart.
-    package var durable: Bool
+    public var durable: Bool
     /// Delete the exchange once its last binding is removed.
-    package var autoDelete: Bool
+    public var autoDelete: Bool
     /// Takes messages from other exchanges only.
-    package var `internal`: Bool
+    public var `internal`: Bool
     /// No reply is wanted.
-    package var noWait: Bool
+    public var noWait: Bool
     /// Optional arguments.
-    package var arguments: FieldTable
+    public var arguments: FieldTable
 
     /// A method with these arguments.
-    package init(
+    public init(
         exchange: String = "", type: String = "", passive: Bool = false, durable: Bool = false,
         autoDelete: Bool = false, `internal`: Bool = false, noWait: Bool = false, arguments: FieldTable = FieldTable()
     ) {
@@ -33,7 +35,7 @@ package struct ExchangeDeclare: MethodPayload, Hashable, Sendable {
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readUInt16()
         exchange = try reader.readShortString()
         type = try reader.readShortString()
@@ -47,7 +49,7 @@ package struct ExchangeDeclare: MethodPayload, Hashable, Sendable {
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt16(0))
         writer.writeShortString(exchange)
         writer.writeShortString(type)
@@ -60,33 +62,34 @@ package struct ExchangeDeclare: MethodPayload, Hashable, Sendable {
 }
 
 /// `exchange.declare-ok` (AMQP 0-9-1 §1.6).
-package struct ExchangeDeclareOK: EmptyMethod, Hashable, Sendable {
+public struct ExchangeDeclareOK: EmptyMethod, Hashable, Sendable {
     /// Class 40, method 11.
-    package static let id = MethodID(classID: 40, methodID: 11)
+    public static let id = MethodID(classID: 40, methodID: 11)
 
     /// The method has no arguments.
-    package init() {}
+    public init() {}
 }
 
 /// `exchange.delete` (AMQP 0-9-1 §1.6).
-package struct ExchangeDelete: MethodPayload, Hashable, Sendable {
+public struct ExchangeDelete: MethodPayload, Hashable, Sendable {
     /// Class 40, method 20.
-    package static let id = MethodID(classID: 40, methodID: 20)
-    package var exchange: String
+    public static let id = MethodID(classID: 40, methodID: 20)
+    /// The exchange.
+    public var exchange: String
     /// Only if it has no bindings.
-    package var ifUnused: Bool
+    public var ifUnused: Bool
     /// No reply is wanted.
-    package var noWait: Bool
+    public var noWait: Bool
 
     /// A method with these arguments.
-    package init(exchange: String = "", ifUnused: Bool = false, noWait: Bool = false) {
+    public init(exchange: String = "", ifUnused: Bool = false, noWait: Bool = false) {
         self.exchange = exchange
         self.ifUnused = ifUnused
         self.noWait = noWait
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readUInt16()
         exchange = try reader.readShortString()
         let bits = try reader.readUInt8()
@@ -95,7 +98,7 @@ package struct ExchangeDelete: MethodPayload, Hashable, Sendable {
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt16(0))
         writer.writeShortString(exchange)
         writer.write(UInt8((ifUnused ? 1 : 0) | (noWait ? 2 : 0)))
@@ -103,30 +106,31 @@ package struct ExchangeDelete: MethodPayload, Hashable, Sendable {
 }
 
 /// `exchange.delete-ok` (AMQP 0-9-1 §1.6).
-package struct ExchangeDeleteOK: EmptyMethod, Hashable, Sendable {
+public struct ExchangeDeleteOK: EmptyMethod, Hashable, Sendable {
     /// Class 40, method 21.
-    package static let id = MethodID(classID: 40, methodID: 21)
+    public static let id = MethodID(classID: 40, methodID: 21)
 
     /// The method has no arguments.
-    package init() {}
+    public init() {}
 }
 
 /// `exchange.bind` (AMQP 0-9-1 §1.6).
-package struct ExchangeBind: MethodPayload, Hashable, Sendable {
+public struct ExchangeBind: MethodPayload, Hashable, Sendable {
     /// Class 40, method 30.
-    package static let id = MethodID(classID: 40, methodID: 30)
+    public static let id = MethodID(classID: 40, methodID: 30)
     /// The exchange that receives.
-    package var destination: String
+    public var destination: String
     /// The exchange that sends.
-    package var source: String
-    package var routingKey: String
+    public var source: String
+    /// The routing key.
+    public var routingKey: String
     /// No reply is wanted.
-    package var noWait: Bool
+    public var noWait: Bool
     /// Optional arguments.
-    package var arguments: FieldTable
+    public var arguments: FieldTable
 
     /// A method with these arguments.
-    package init(
+    public init(
         destination: String = "", source: String = "", routingKey: String = "", noWait: Bool = false,
         arguments: FieldTable = FieldTable()
     ) {
@@ -138,7 +142,7 @@ package struct ExchangeBind: MethodPayload, Hashable, Sendable {
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readUInt16()
         destination = try reader.readShortString()
         source = try reader.readShortString()
@@ -149,7 +153,7 @@ package struct ExchangeBind: MethodPayload, Hashable, Sendable {
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt16(0))
         writer.writeShortString(destination)
         writer.writeShortString(source)
@@ -160,30 +164,31 @@ package struct ExchangeBind: MethodPayload, Hashable, Sendable {
 }
 
 /// `exchange.bind-ok` (AMQP 0-9-1 §1.6).
-package struct ExchangeBindOK: EmptyMethod, Hashable, Sendable {
+public struct ExchangeBindOK: EmptyMethod, Hashable, Sendable {
     /// Class 40, method 31.
-    package static let id = MethodID(classID: 40, methodID: 31)
+    public static let id = MethodID(classID: 40, methodID: 31)
 
     /// The method has no arguments.
-    package init() {}
+    public init() {}
 }
 
 /// `exchange.unbind` (AMQP 0-9-1 §1.6).
-package struct ExchangeUnbind: MethodPayload, Hashable, Sendable {
+public struct ExchangeUnbind: MethodPayload, Hashable, Sendable {
     /// Class 40, method 40.
-    package static let id = MethodID(classID: 40, methodID: 40)
+    public static let id = MethodID(classID: 40, methodID: 40)
     /// The exchange that receives.
-    package var destination: String
+    public var destination: String
     /// The exchange that sends.
-    package var source: String
-    package var routingKey: String
+    public var source: String
+    /// The routing key.
+    public var routingKey: String
     /// No reply is wanted.
-    package var noWait: Bool
+    public var noWait: Bool
     /// Optional arguments.
-    package var arguments: FieldTable
+    public var arguments: FieldTable
 
     /// A method with these arguments.
-    package init(
+    public init(
         destination: String = "", source: String = "", routingKey: String = "", noWait: Bool = false,
         arguments: FieldTable = FieldTable()
     ) {
@@ -195,7 +200,7 @@ package struct ExchangeUnbind: MethodPayload, Hashable, Sendable {
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readUInt16()
         destination = try reader.readShortString()
         source = try reader.readShortString()
@@ -206,7 +211,7 @@ package struct ExchangeUnbind: MethodPayload, Hashable, Sendable {
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt16(0))
         writer.writeShortString(destination)
         writer.writeShortString(source)
@@ -217,10 +222,10 @@ package struct ExchangeUnbind: MethodPayload, Hashable, Sendable {
 }
 
 /// `exchange.unbind-ok` (AMQP 0-9-1 §1.6).
-package struct ExchangeUnbindOK: EmptyMethod, Hashable, Sendable {
+public struct ExchangeUnbindOK: EmptyMethod, Hashable, Sendable {
     /// Class 40, method 51.
-    package static let id = MethodID(classID: 40, methodID: 51)
+    public static let id = MethodID(classID: 40, methodID: 51)
 
     /// The method has no arguments.
-    package init() {}
+    public init() {}
 }

@@ -1,5 +1,5 @@
 /// Any method of AMQP 0-9-1 with RabbitMQ's extensions.
-package enum Method: Hashable, Sendable {
+public enum Method: Hashable, Sendable {
     /// `connection.start`.
     case connectionStart(ConnectionStart)
     /// `connection.start-ok`.
@@ -131,7 +131,7 @@ package enum Method: Hashable, Sendable {
 
     /// Reads a method frame's payload. Arguments must end where the payload does.
     /// - Throws: If the method is unknown, or its arguments are malformed.
-    package static func decode(_ payload: UnsafeRawBufferPointer) throws(MethodError) -> Method {
+    public static func decode(_ payload: UnsafeRawBufferPointer) throws(MethodError) -> Method {
         var reader = WireReader(payload)
         guard let word = try? reader.readUInt32() else { throw .malformed(MethodID(rawValue: 0), .truncated) }
         let id = MethodID(rawValue: word)
@@ -214,7 +214,7 @@ package enum Method: Hashable, Sendable {
     }
 
     /// The arguments, whatever the method.
-    package var payload: any MethodPayload {
+    public var payload: any MethodPayload {
         switch self {
         case .connectionStart(let payload): payload
         case .connectionStartOK(let payload): payload
@@ -284,8 +284,8 @@ package enum Method: Hashable, Sendable {
     }
 
     /// Class and method id.
-    package var id: MethodID { type(of: payload).id }
+    public var id: MethodID { type(of: payload).id }
 
     /// Writes a method frame's payload: ids, then arguments.
-    package func encode(into writer: inout WireWriter) { payload.encode(into: &writer) }
+    public func encode(into writer: inout WireWriter) { payload.encode(into: &writer) }
 }

@@ -1,18 +1,18 @@
-import WarrenBasics
+public import WarrenBasics
 
 /// Class and method number of a method (AMQP 0-9-1 §4.2.4).
 @frozen
-package struct MethodID: Hashable, Sendable, CustomStringConvertible {
+public struct MethodID: Hashable, Sendable, CustomStringConvertible {
     /// Class in the upper, method in the lower half: the first four octets of a method frame's payload.
-    package let rawValue: UInt32
+    public let rawValue: UInt32
 
     /// The method whose payload begins with this word.
     @inlinable
-    package init(rawValue: UInt32) { self.rawValue = rawValue }
+    public init(rawValue: UInt32) { self.rawValue = rawValue }
 
     /// The method of a method frame's payload; nil if the payload is too short to name one.
     @inlinable @inline(__always)
-    package init?(payload: UnsafeRawBufferPointer) {
+    public init?(payload: UnsafeRawBufferPointer) {
         var reader = ByteReader(payload)
         guard let rawValue = reader.uint32(.big) else { return nil }
         self.rawValue = rawValue
@@ -20,28 +20,28 @@ package struct MethodID: Hashable, Sendable, CustomStringConvertible {
 
     /// The method `methodID` of class `classID`.
     @inlinable
-    package init(classID: UInt16, methodID: UInt16) { rawValue = UInt32(classID) << 16 | UInt32(methodID) }
+    public init(classID: UInt16, methodID: UInt16) { rawValue = UInt32(classID) << 16 | UInt32(methodID) }
 
     /// Number of the class.
     @inlinable
-    package var classID: UInt16 { UInt16(truncatingIfNeeded: rawValue >> 16) }
+    public var classID: UInt16 { UInt16(truncatingIfNeeded: rawValue >> 16) }
 
     /// Number of the method in its class.
     @inlinable
-    package var methodID: UInt16 { UInt16(truncatingIfNeeded: rawValue) }
+    public var methodID: UInt16 { UInt16(truncatingIfNeeded: rawValue) }
 
     /// The method's name, such as "queue.declare"; for a method that AMQP does not have, the numbers.
-    package var name: String { MethodNames.all[self] ?? "\(classID).\(methodID)" }
+    public var name: String { MethodNames.all[self] ?? "\(classID).\(methodID)" }
 
     /// The name.
-    package var description: String { name }
+    public var description: String { name }
 
     @inlinable
     static func ~= (pattern: MethodID, value: MethodID) -> Bool { pattern.rawValue == value.rawValue }
 }
 
 /// The arguments of one method.
-package protocol MethodPayload {
+public protocol MethodPayload {
     /// Class and method number.
     static var id: MethodID { get }
 
@@ -55,27 +55,27 @@ package protocol MethodPayload {
 
 extension MethodPayload {
     /// Writes a method frame's payload: ids, then arguments.
-    package func encode(into writer: inout WireWriter) {
+    public func encode(into writer: inout WireWriter) {
         writer.write(Self.id.rawValue)
         encodeArguments(into: &writer)
     }
 }
 
 /// A method without arguments.
-package protocol EmptyMethod: MethodPayload {
+public protocol EmptyMethod: MethodPayload {
     init()
 }
 
 extension EmptyMethod {
     /// Reads no bytes.
-    package init(decoding reader: inout WireReader) { self.init() }
+    public init(decoding reader: inout WireReader) { self.init() }
 
     /// Writes no bytes.
-    package func encodeArguments(into writer: inout WireWriter) {}
+    public func encodeArguments(into writer: inout WireWriter) {}
 }
 
 /// Why a method frame's payload could not be read.
-package enum MethodError: Error, Hashable, Sendable {
+public enum MethodError: Error, Hashable, Sendable {
     /// AMQP 0-9-1 has no such method.
     case unknown(MethodID)
     /// The arguments do not fit the method: too short, too long, or with an invalid value. A payload too short for a

@@ -1,23 +1,24 @@
 /// `queue.declare` (AMQP 0-9-1 §1.7).
-package struct QueueDeclare: MethodPayload, Hashable, Sendable {
+public struct QueueDeclare: MethodPayload, Hashable, Sendable {
     /// Class 50, method 10.
-    package static let id = MethodID(classID: 50, methodID: 10)
-    package var queue: String
+    public static let id = MethodID(classID: 50, methodID: 10)
+    /// The queue.
+    public var queue: String
     /// Only check that it exists.
-    package var passive: Bool
+    public var passive: Bool
     /// Survives a restart.
-    package var durable: Bool
+    public var durable: Bool
     /// Only this connection may use the queue.
-    package var exclusive: Bool
+    public var exclusive: Bool
     /// Delete the queue once its last consumer is gone.
-    package var autoDelete: Bool
+    public var autoDelete: Bool
     /// No reply is wanted.
-    package var noWait: Bool
+    public var noWait: Bool
     /// Optional arguments.
-    package var arguments: FieldTable
+    public var arguments: FieldTable
 
     /// A method with these arguments.
-    package init(
+    public init(
         queue: String = "", passive: Bool = false, durable: Bool = false, exclusive: Bool = false,
         autoDelete: Bool = false, noWait: Bool = false, arguments: FieldTable = FieldTable()
     ) {
@@ -31,7 +32,7 @@ package struct QueueDeclare: MethodPayload, Hashable, Sendable {
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readUInt16()
         queue = try reader.readShortString()
         let bits = try reader.readUInt8()
@@ -44,7 +45,7 @@ package struct QueueDeclare: MethodPayload, Hashable, Sendable {
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt16(0))
         writer.writeShortString(queue)
         writer.write(
@@ -55,31 +56,32 @@ package struct QueueDeclare: MethodPayload, Hashable, Sendable {
 }
 
 /// `queue.declare-ok` (AMQP 0-9-1 §1.7).
-package struct QueueDeclareOK: MethodPayload, Hashable, Sendable {
+public struct QueueDeclareOK: MethodPayload, Hashable, Sendable {
     /// Class 50, method 11.
-    package static let id = MethodID(classID: 50, methodID: 11)
-    package var queue: String
+    public static let id = MethodID(classID: 50, methodID: 11)
+    /// The queue.
+    public var queue: String
     /// How many messages.
-    package var messageCount: UInt32
+    public var messageCount: UInt32
     /// How many consumers.
-    package var consumerCount: UInt32
+    public var consumerCount: UInt32
 
     /// A method with these arguments.
-    package init(queue: String = "", messageCount: UInt32 = 0, consumerCount: UInt32 = 0) {
+    public init(queue: String = "", messageCount: UInt32 = 0, consumerCount: UInt32 = 0) {
         self.queue = queue
         self.messageCount = messageCount
         self.consumerCount = consumerCount
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         queue = try reader.readShortString()
         messageCount = try reader.readUInt32()
         consumerCount = try reader.readUInt32()
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.writeShortString(queue)
         writer.write(messageCount)
         writer.write(consumerCount)
@@ -87,19 +89,22 @@ package struct QueueDeclareOK: MethodPayload, Hashable, Sendable {
 }
 
 /// `queue.bind` (AMQP 0-9-1 §1.7).
-package struct QueueBind: MethodPayload, Hashable, Sendable {
+public struct QueueBind: MethodPayload, Hashable, Sendable {
     /// Class 50, method 20.
-    package static let id = MethodID(classID: 50, methodID: 20)
-    package var queue: String
-    package var exchange: String
-    package var routingKey: String
+    public static let id = MethodID(classID: 50, methodID: 20)
+    /// The queue.
+    public var queue: String
+    /// The exchange.
+    public var exchange: String
+    /// The routing key.
+    public var routingKey: String
     /// No reply is wanted.
-    package var noWait: Bool
+    public var noWait: Bool
     /// Optional arguments.
-    package var arguments: FieldTable
+    public var arguments: FieldTable
 
     /// A method with these arguments.
-    package init(
+    public init(
         queue: String = "", exchange: String = "", routingKey: String = "", noWait: Bool = false,
         arguments: FieldTable = FieldTable()
     ) {
@@ -111,7 +116,7 @@ package struct QueueBind: MethodPayload, Hashable, Sendable {
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readUInt16()
         queue = try reader.readShortString()
         exchange = try reader.readShortString()
@@ -122,7 +127,7 @@ package struct QueueBind: MethodPayload, Hashable, Sendable {
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt16(0))
         writer.writeShortString(queue)
         writer.writeShortString(exchange)
@@ -133,30 +138,31 @@ package struct QueueBind: MethodPayload, Hashable, Sendable {
 }
 
 /// `queue.bind-ok` (AMQP 0-9-1 §1.7).
-package struct QueueBindOK: EmptyMethod, Hashable, Sendable {
+public struct QueueBindOK: EmptyMethod, Hashable, Sendable {
     /// Class 50, method 21.
-    package static let id = MethodID(classID: 50, methodID: 21)
+    public static let id = MethodID(classID: 50, methodID: 21)
 
     /// The method has no arguments.
-    package init() {}
+    public init() {}
 }
 
 /// `queue.purge` (AMQP 0-9-1 §1.7).
-package struct QueuePurge: MethodPayload, Hashable, Sendable {
+public struct QueuePurge: MethodPayload, Hashable, Sendable {
     /// Class 50, method 30.
-    package static let id = MethodID(classID: 50, methodID: 30)
-    package var queue: String
+    public static let id = MethodID(classID: 50, methodID: 30)
+    /// The queue.
+    public var queue: String
     /// No reply is wanted.
-    package var noWait: Bool
+    public var noWait: Bool
 
     /// A method with these arguments.
-    package init(queue: String = "", noWait: Bool = false) {
+    public init(queue: String = "", noWait: Bool = false) {
         self.queue = queue
         self.noWait = noWait
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readUInt16()
         queue = try reader.readShortString()
         let bits = try reader.readUInt8()
@@ -164,7 +170,7 @@ package struct QueuePurge: MethodPayload, Hashable, Sendable {
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt16(0))
         writer.writeShortString(queue)
         writer.write(UInt8(noWait ? 1 : 0))
@@ -172,42 +178,43 @@ package struct QueuePurge: MethodPayload, Hashable, Sendable {
 }
 
 /// `queue.purge-ok` (AMQP 0-9-1 §1.7).
-package struct QueuePurgeOK: MethodPayload, Hashable, Sendable {
+public struct QueuePurgeOK: MethodPayload, Hashable, Sendable {
     /// Class 50, method 31.
-    package static let id = MethodID(classID: 50, methodID: 31)
+    public static let id = MethodID(classID: 50, methodID: 31)
     /// How many messages.
-    package var messageCount: UInt32
+    public var messageCount: UInt32
 
     /// A method with these arguments.
-    package init(messageCount: UInt32 = 0) {
+    public init(messageCount: UInt32 = 0) {
         self.messageCount = messageCount
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         messageCount = try reader.readUInt32()
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.write(messageCount)
     }
 }
 
 /// `queue.delete` (AMQP 0-9-1 §1.7).
-package struct QueueDelete: MethodPayload, Hashable, Sendable {
+public struct QueueDelete: MethodPayload, Hashable, Sendable {
     /// Class 50, method 40.
-    package static let id = MethodID(classID: 50, methodID: 40)
-    package var queue: String
+    public static let id = MethodID(classID: 50, methodID: 40)
+    /// The queue.
+    public var queue: String
     /// Only if it has no consumers.
-    package var ifUnused: Bool
+    public var ifUnused: Bool
     /// Only if it has no messages.
-    package var ifEmpty: Bool
+    public var ifEmpty: Bool
     /// No reply is wanted.
-    package var noWait: Bool
+    public var noWait: Bool
 
     /// A method with these arguments.
-    package init(queue: String = "", ifUnused: Bool = false, ifEmpty: Bool = false, noWait: Bool = false) {
+    public init(queue: String = "", ifUnused: Bool = false, ifEmpty: Bool = false, noWait: Bool = false) {
         self.queue = queue
         self.ifUnused = ifUnused
         self.ifEmpty = ifEmpty
@@ -215,7 +222,7 @@ package struct QueueDelete: MethodPayload, Hashable, Sendable {
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readUInt16()
         queue = try reader.readShortString()
         let bits = try reader.readUInt8()
@@ -225,7 +232,7 @@ package struct QueueDelete: MethodPayload, Hashable, Sendable {
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt16(0))
         writer.writeShortString(queue)
         writer.write(UInt8((ifUnused ? 1 : 0) | (ifEmpty ? 2 : 0) | (noWait ? 4 : 0)))
@@ -233,40 +240,43 @@ package struct QueueDelete: MethodPayload, Hashable, Sendable {
 }
 
 /// `queue.delete-ok` (AMQP 0-9-1 §1.7).
-package struct QueueDeleteOK: MethodPayload, Hashable, Sendable {
+public struct QueueDeleteOK: MethodPayload, Hashable, Sendable {
     /// Class 50, method 41.
-    package static let id = MethodID(classID: 50, methodID: 41)
+    public static let id = MethodID(classID: 50, methodID: 41)
     /// How many messages.
-    package var messageCount: UInt32
+    public var messageCount: UInt32
 
     /// A method with these arguments.
-    package init(messageCount: UInt32 = 0) {
+    public init(messageCount: UInt32 = 0) {
         self.messageCount = messageCount
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         messageCount = try reader.readUInt32()
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.write(messageCount)
     }
 }
 
 /// `queue.unbind` (AMQP 0-9-1 §1.7).
-package struct QueueUnbind: MethodPayload, Hashable, Sendable {
+public struct QueueUnbind: MethodPayload, Hashable, Sendable {
     /// Class 50, method 50.
-    package static let id = MethodID(classID: 50, methodID: 50)
-    package var queue: String
-    package var exchange: String
-    package var routingKey: String
+    public static let id = MethodID(classID: 50, methodID: 50)
+    /// The queue.
+    public var queue: String
+    /// The exchange.
+    public var exchange: String
+    /// The routing key.
+    public var routingKey: String
     /// Optional arguments.
-    package var arguments: FieldTable
+    public var arguments: FieldTable
 
     /// A method with these arguments.
-    package init(
+    public init(
         queue: String = "", exchange: String = "", routingKey: String = "", arguments: FieldTable = FieldTable()
     ) {
         self.queue = queue
@@ -276,7 +286,7 @@ package struct QueueUnbind: MethodPayload, Hashable, Sendable {
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readUInt16()
         queue = try reader.readShortString()
         exchange = try reader.readShortString()
@@ -285,7 +295,7 @@ package struct QueueUnbind: MethodPayload, Hashable, Sendable {
     }
 
     /// Writes the arguments behind the method id.
-    package func encodeArguments(into writer: inout WireWriter) {
+    public func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt16(0))
         writer.writeShortString(queue)
         writer.writeShortString(exchange)
@@ -295,10 +305,10 @@ package struct QueueUnbind: MethodPayload, Hashable, Sendable {
 }
 
 /// `queue.unbind-ok` (AMQP 0-9-1 §1.7).
-package struct QueueUnbindOK: EmptyMethod, Hashable, Sendable {
+public struct QueueUnbindOK: EmptyMethod, Hashable, Sendable {
     /// Class 50, method 51.
-    package static let id = MethodID(classID: 50, methodID: 51)
+    public static let id = MethodID(classID: 50, methodID: 51)
 
     /// The method has no arguments.
-    package init() {}
+    public init() {}
 }

@@ -1,24 +1,24 @@
 /// A header with more routing keys for a message (RabbitMQ, "Sender-selected Distribution").
-package enum CopyHeader: String, Sendable {
+public enum CopyHeader: String, Sendable {
     /// Consumers see these keys.
     case open = "CC"
     /// The broker takes this header off.
     case blind = "BCC"
 
     /// Nil for any other header.
-    package init?(name: UnsafeRawBufferPointer) {
+    public init?(name: UnsafeRawBufferPointer) {
         guard name.count <= 3 else { return nil }
         self.init(rawValue: String(decoding: name, as: UTF8.self))
     }
 }
 
 /// Replies without a queue (RabbitMQ, "Direct Reply-to").
-package enum DirectReplyTo {
+public enum DirectReplyTo {
     /// A client consumes from this name, and gives it as `reply_to` of its requests.
-    package static let name = "amq.rabbitmq.reply-to"
+    public static let name = "amq.rabbitmq.reply-to"
 
     /// Whether these bytes are `name`.
-    package static func isName(_ bytes: UnsafeRawBufferPointer) -> Bool {
+    public static func isName(_ bytes: UnsafeRawBufferPointer) -> Bool {
         bytes.count == name.utf8.count && bytes.elementsEqual(name.utf8)
     }
 }

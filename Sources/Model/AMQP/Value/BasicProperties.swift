@@ -1,36 +1,36 @@
 /// The properties of a message (AMQP 0-9-1 §1.8, class basic). A property that is nil is not on the wire.
-package struct BasicProperties: Hashable, Sendable {
+public struct BasicProperties: Hashable, Sendable {
     /// MIME content type.
-    package var contentType: String?
+    public var contentType: String?
     /// MIME content encoding.
-    package var contentEncoding: String?
+    public var contentEncoding: String?
     /// Headers that applications and exchanges read.
-    package var headers: FieldTable?
+    public var headers: FieldTable?
     /// 1 transient, 2 persistent.
-    package var deliveryMode: UInt8?
+    public var deliveryMode: UInt8?
     /// 0 to 9, or up to the queue's `x-max-priority` where that is higher.
-    package var priority: UInt8?
+    public var priority: UInt8?
     /// For the application: which request this answers.
-    package var correlationID: String?
+    public var correlationID: String?
     /// Where to reply to.
-    package var replyTo: String?
+    public var replyTo: String?
     /// Milliseconds to live, as text.
-    package var expiration: String?
+    public var expiration: String?
     /// For the application: which message this is.
-    package var messageID: String?
+    public var messageID: String?
     /// Seconds since 1970.
-    package var timestamp: UInt64?
+    public var timestamp: UInt64?
     /// For the application: the kind of message.
-    package var type: String?
+    public var type: String?
     /// The user that published; the broker checks it.
-    package var userID: String?
+    public var userID: String?
     /// For the application: the application that published.
-    package var appID: String?
+    public var appID: String?
     /// Deprecated, but still carried.
-    package var clusterID: String?
+    public var clusterID: String?
 
     /// Properties; each is absent by default.
-    package init(
+    public init(
         contentType: String? = nil, contentEncoding: String? = nil, headers: FieldTable? = nil,
         deliveryMode: UInt8? = nil, priority: UInt8? = nil, correlationID: String? = nil, replyTo: String? = nil,
         expiration: String? = nil, messageID: String? = nil, timestamp: UInt64? = nil, type: String? = nil,
@@ -54,7 +54,7 @@ package struct BasicProperties: Hashable, Sendable {
 
     /// Reads property flags and the properties that they name (AMQP 0-9-1 §4.2.6.1).
     /// - Throws: If the bytes are cut short or malformed.
-    package init(decoding reader: inout WireReader) throws(WireError) {
+    public init(decoding reader: inout WireReader) throws(WireError) {
         self.init()
         let flags = PropertyFlags(rawValue: try reader.readUInt16())
         guard !flags.contains(.more) else { throw .malformed }
@@ -75,7 +75,7 @@ package struct BasicProperties: Hashable, Sendable {
     }
 
     /// Writes property flags and properties.
-    package func encode(into writer: inout WireWriter) {
+    public func encode(into writer: inout WireWriter) {
         var flags: PropertyFlags = []
         let offset = writer.count
         writer.write(UInt16(0))

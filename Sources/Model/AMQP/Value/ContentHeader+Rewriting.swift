@@ -1,5 +1,6 @@
 /// What to do with one header when a message is forwarded.
-package enum HeaderChange: Hashable, Sendable {
+public enum HeaderChange: Hashable, Sendable {
+    /// Keep the header.
     case keep
     /// Remove the header.
     case drop
@@ -13,7 +14,7 @@ extension ContentHeader {
     /// is copied octet for octet, so values that this library cannot read are kept. A header table that becomes empty
     /// is left out.
     /// - Throws: If the payload is not a content header.
-    package static func rewriteProperties(
+    public static func rewriteProperties(
         of payload: UnsafeRawBufferPointer, into writer: inout WireWriter, adding added: FieldTable = FieldTable(),
         _ change: (_ name: UnsafeRawBufferPointer) -> HeaderChange
     ) throws(WireError) {

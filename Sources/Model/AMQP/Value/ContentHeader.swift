@@ -1,16 +1,16 @@
 /// The header of a content (AMQP 0-9-1 §4.2.6.1).
-package struct ContentHeader: Hashable, Sendable {
+public struct ContentHeader: Hashable, Sendable {
     /// Class of the method that carries the content: 60, basic.
-    package var classID: UInt16
+    public var classID: UInt16
     /// Must be 0; RabbitMQ refuses anything else.
-    package var weight: UInt16
+    public var weight: UInt16
     /// Octets of the body that follows.
-    package var bodySize: UInt64
+    public var bodySize: UInt64
     /// The message's properties.
-    package var properties: BasicProperties
+    public var properties: BasicProperties
 
     /// A header of class basic, unless said otherwise.
-    package init(
+    public init(
         classID: UInt16 = BasicPublish.id.classID, weight: UInt16 = 0, bodySize: UInt64,
         properties: BasicProperties = BasicProperties()
     ) {
@@ -22,7 +22,7 @@ package struct ContentHeader: Hashable, Sendable {
 
     /// Reads a header frame's payload. Properties must end where the payload does.
     /// - Throws: If the bytes are cut short or malformed.
-    package init(decoding payload: UnsafeRawBufferPointer) throws(WireError) {
+    public init(decoding payload: UnsafeRawBufferPointer) throws(WireError) {
         var reader = WireReader(payload)
         classID = try reader.readUInt16()
         weight = try reader.readUInt16()
@@ -32,7 +32,7 @@ package struct ContentHeader: Hashable, Sendable {
     }
 
     /// Writes a header frame's payload.
-    package func encode(into writer: inout WireWriter) {
+    public func encode(into writer: inout WireWriter) {
         writer.write(classID)
         writer.write(weight)
         writer.write(bodySize)

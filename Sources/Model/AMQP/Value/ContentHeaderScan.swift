@@ -1,28 +1,28 @@
 /// The parts of a content header that a broker needs, read in place. The structure of the whole property list is
 /// checked; nothing is copied or allocated.
 @frozen
-package struct ContentHeaderScan {
+public struct ContentHeaderScan {
     /// Octets of the body that follows.
-    package let bodySize: UInt64
+    public let bodySize: UInt64
     /// 2 is persistent; 0 when the property is absent.
-    package let deliveryMode: UInt8
+    public let deliveryMode: UInt8
     /// The priority, if any.
-    package let priority: UInt8?
+    public let priority: UInt8?
     /// Milliseconds to live as text, if any.
-    package let expiration: UnsafeRawBufferPointer?
+    public let expiration: UnsafeRawBufferPointer?
     /// The user that the publisher claims to be, if any.
-    package let userID: UnsafeRawBufferPointer?
+    public let userID: UnsafeRawBufferPointer?
     /// The headers' pairs, without the length before them, if any: what `FieldTable.init(decodingPairs:)` reads.
-    package let headers: UnsafeRawBufferPointer?
+    public let headers: UnsafeRawBufferPointer?
     /// Whether the properties ask the broker for more than routing by the key: a header is named `CC` or `BCC`, or
     /// `reply_to` is `DirectReplyTo.name`.
-    package let hasAddresses: Bool
+    public let hasAddresses: Bool
 
     /// Reads a header frame's payload. The buffers are parts of `payload` and valid as long as it is.
     /// - Throws: `malformed` for a class other than 60 (basic), a weight other than 0, or bytes after the last
     ///   property.
     @inlinable @inline(__always)
-    package init(payload: UnsafeRawBufferPointer) throws(WireError) {
+    public init(payload: UnsafeRawBufferPointer) throws(WireError) {
         var reader = WireReader(payload)
         guard try reader.readUInt32() == UInt32(60) << 16 else { throw .malformed }
         let bodySize = try reader.readUInt64()
@@ -94,7 +94,7 @@ extension FieldTable {
 extension FieldValue {
     /// Skips a value: checks its structure without building it.
     /// - Throws: If the bytes are cut short or malformed.
-    package static func skip(_ reader: inout WireReader) throws(WireError) { try check(&reader, depth: 0) }
+    public static func skip(_ reader: inout WireReader) throws(WireError) { try check(&reader, depth: 0) }
 
     fileprivate static func check(_ reader: inout WireReader, depth: Int) throws(WireError) {
         switch try reader.readUInt8() {

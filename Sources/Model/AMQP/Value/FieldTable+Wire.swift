@@ -1,7 +1,7 @@
 extension FieldTable {
     /// Reads pairs until the bytes end, as in SASL AMQPLAIN, whose response is a table without its length.
     /// - Throws: If the bytes are cut short or malformed.
-    package init(decodingPairs reader: inout WireReader) throws(WireError) { try self.init(&reader, depth: 0) }
+    public init(decodingPairs reader: inout WireReader) throws(WireError) { try self.init(&reader, depth: 0) }
 
     init(_ reader: inout WireReader, depth: Int) throws(WireError) {
         guard depth < Self.nestingLimit else { throw .malformed }
@@ -23,22 +23,22 @@ extension FieldTable {
 extension WireReader {
     /// A field table: four length octets, then its pairs.
     /// - Throws: If the bytes are cut short or malformed.
-    package mutating func readTable() throws(WireError) -> FieldTable {
+    public mutating func readTable() throws(WireError) -> FieldTable {
         var inner = WireReader(try readLongBytes())
         return try FieldTable(&inner, depth: 0)
     }
 
     /// A long string's bytes, copied.
     /// - Throws: `truncated` if the bytes end too early.
-    package mutating func readLongByteArray() throws(WireError) -> [UInt8] { Array(try readLongBytes()) }
+    public mutating func readLongByteArray() throws(WireError) -> [UInt8] { Array(try readLongBytes()) }
 }
 
 extension WireWriter {
     /// A field table: four length octets, then its pairs.
-    package mutating func write(_ table: FieldTable) { writeSized { table.encodePairs(into: &$0) } }
+    public mutating func write(_ table: FieldTable) { writeSized { table.encodePairs(into: &$0) } }
 
     /// A long string.
-    package mutating func write(long bytes: [UInt8]) { bytes.withUnsafeBytes { writeLongBytes($0) } }
+    public mutating func write(long bytes: [UInt8]) { bytes.withUnsafeBytes { writeLongBytes($0) } }
 
     /// Four length octets, then what `content` writes.
     mutating func writeSized(_ content: (inout WireWriter) -> Void) {

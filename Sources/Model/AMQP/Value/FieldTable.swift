@@ -1,40 +1,43 @@
 /// Names and values in the order in which they came (AMQP 0-9-1 §4.2.5.5).
-package struct FieldTable: Hashable, Sendable, ExpressibleByDictionaryLiteral {
+public struct FieldTable: Hashable, Sendable, ExpressibleByDictionaryLiteral {
     /// One name and its value.
-    package struct Pair: Hashable, Sendable {
-        package var name: String
-        package var value: FieldValue
+    public struct Pair: Hashable, Sendable {
+        /// The name.
+        public var name: String
+        /// The value.
+        public var value: FieldValue
 
         /// A name of up to 255 bytes and its value.
-        package init(name: String, value: FieldValue) {
+        public init(name: String, value: FieldValue) {
             self.name = name
             self.value = value
         }
     }
 
     /// Deeper nesting of tables and arrays is refused: they are read recursively, and the stack is finite.
-    package static let nestingLimit = 32
+    public static let nestingLimit = 32
     /// Largest table in bytes: it must fit with its method into one frame of 128 KiB.
-    package static let byteLimit = 130_000
+    public static let byteLimit = 130_000
 
     /// All pairs, in order.
-    package private(set) var pairs: [Pair] = []
+    public private(set) var pairs: [Pair] = []
 
-    package init() {}
-
-    /// A table of these pairs.
-    package init(_ pairs: [Pair]) { self.pairs = pairs }
+    /// An empty table.
+    public init() {}
 
     /// A table of these pairs.
-    package init(dictionaryLiteral elements: (String, FieldValue)...) {
+    public init(_ pairs: [Pair]) { self.pairs = pairs }
+
+    /// A table of these pairs.
+    public init(dictionaryLiteral elements: (String, FieldValue)...) {
         pairs = elements.map { Pair(name: $0.0, value: $0.1) }
     }
 
     /// Whether the table has no pairs.
-    package var isEmpty: Bool { pairs.isEmpty }
+    public var isEmpty: Bool { pairs.isEmpty }
 
     /// The first value with this name. Setting replaces it in its place or appends it; setting nil removes it.
-    package subscript(name: String) -> FieldValue? {
+    public subscript(name: String) -> FieldValue? {
         get { pairs.first { $0.name == name }?.value }
         set {
             let index = pairs.firstIndex { $0.name == name }
@@ -48,7 +51,7 @@ package struct FieldTable: Hashable, Sendable, ExpressibleByDictionaryLiteral {
     }
 
     /// Orders the pairs by their names, as RabbitMQ does with headers that it has changed.
-    package mutating func sort() {
+    public mutating func sort() {
         let order = pairs.indices.sorted { left, right in
             let (name, other) = (pairs[left].name.utf8, pairs[right].name.utf8)
             return name.elementsEqual(other) ? left < right : name.lexicographicallyPrecedes(other)
@@ -58,7 +61,7 @@ package struct FieldTable: Hashable, Sendable, ExpressibleByDictionaryLiteral {
 
     /// Why the table cannot be sent, or cannot be read back after a restart; nil if it can. Tables from AMQP clients
     /// have no flaw; tables made from JSON may have one.
-    package var flaw: String? {
+    public var flaw: String? {
         if let flaw = flaw(depth: 0) { return flaw }
         var writer = WireWriter()
         writer.write(self)

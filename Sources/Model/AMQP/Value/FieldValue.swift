@@ -1,5 +1,5 @@
 /// A value in a field table, with RabbitMQ's reading of the type letters (RabbitMQ, "AMQP 0-9-1 Errata" §3).
-package enum FieldValue: Hashable, Sendable {
+public enum FieldValue: Hashable, Sendable {
     /// `t`.
     case boolean(Bool)
     /// `b`.
@@ -37,7 +37,7 @@ package enum FieldValue: Hashable, Sendable {
 
     /// Whether two values have the same type and value. A NaN equals itself: otherwise a binding with a NaN argument
     /// could never be found again.
-    package static func == (left: FieldValue, right: FieldValue) -> Bool {
+    public static func == (left: FieldValue, right: FieldValue) -> Bool {
         switch (left, right) {
         case (.boolean(let left), .boolean(let right)): left == right
         case (.int8(let left), .int8(let right)): left == right
@@ -60,16 +60,16 @@ package enum FieldValue: Hashable, Sendable {
     }
 
     /// Text as `S` carries it.
-    package static func string(_ text: String) -> FieldValue { .bytes(Array(text.utf8)) }
+    public static func string(_ text: String) -> FieldValue { .bytes(Array(text.utf8)) }
 
     /// The value as text; nil if it is not `S` or not UTF-8.
-    package var text: String? {
+    public var text: String? {
         guard case .bytes(let bytes) = self else { return nil }
         return String(validating: bytes, as: UTF8.self)
     }
 
     /// The value as an integer; nil for any other type.
-    package var integer: Int64? {
+    public var integer: Int64? {
         switch self {
         case .int8(let value): Int64(value)
         case .uint8(let value): Int64(value)

@@ -1,8 +1,8 @@
-package import WarrenBasics
+public import WarrenBasics
 
 /// Why bytes could not be read as the type that was asked for.
 @frozen
-package enum WireError: Error, Equatable, Sendable {
+public enum WireError: Error, Equatable, Sendable {
     /// The bytes ended inside a value.
     case truncated
     /// A value that the protocol does not allow here, or bytes behind the last value.
@@ -15,15 +15,15 @@ package enum WireError: Error, Equatable, Sendable {
 
 /// A `ByteReader` for the data types of AMQP 0-9-1 (§4.2.5): numbers are big-endian, and strings have a length.
 @frozen
-package struct WireReader {
+public struct WireReader {
     @usableFromInline var reader: ByteReader
 
     /// Bytes not read yet.
-    @inlinable package var remaining: Int { reader.remaining }
+    @inlinable public var remaining: Int { reader.remaining }
 
     /// Starts at the first byte.
     @inlinable
-    package init(_ bytes: UnsafeRawBufferPointer) { reader = ByteReader(bytes) }
+    public init(_ bytes: UnsafeRawBufferPointer) { reader = ByteReader(bytes) }
 
     @inlinable @inline(__always)
     mutating func readInteger<Integer: FixedWidthInteger & BitwiseCopyable>() throws(WireError) -> Integer {
@@ -33,37 +33,37 @@ package struct WireReader {
 
     /// - Throws: `truncated` if the bytes end too early.
     @inlinable @inline(__always)
-    package mutating func readUInt8() throws(WireError) -> UInt8 { try readInteger() }
+    public mutating func readUInt8() throws(WireError) -> UInt8 { try readInteger() }
 
     /// - Throws: `truncated` if the bytes end too early.
     @inlinable @inline(__always)
-    package mutating func readUInt16() throws(WireError) -> UInt16 { try readInteger() }
+    public mutating func readUInt16() throws(WireError) -> UInt16 { try readInteger() }
 
     /// - Throws: `truncated` if the bytes end too early.
     @inlinable @inline(__always)
-    package mutating func readUInt32() throws(WireError) -> UInt32 { try readInteger() }
+    public mutating func readUInt32() throws(WireError) -> UInt32 { try readInteger() }
 
     /// - Throws: `truncated` if the bytes end too early.
     @inlinable @inline(__always)
-    package mutating func readUInt64() throws(WireError) -> UInt64 { try readInteger() }
+    public mutating func readUInt64() throws(WireError) -> UInt64 { try readInteger() }
 
     /// The bytes of a short string (one length octet, then at most 255 bytes), without its length octet.
     /// - Throws: `truncated` if the bytes end too early.
     @inlinable @inline(__always)
-    package mutating func readShortBytes() throws(WireError) -> UnsafeRawBufferPointer {
+    public mutating func readShortBytes() throws(WireError) -> UnsafeRawBufferPointer {
         try readBytes(Int(try readUInt8()))
     }
 
     /// The bytes of a long string (four length octets), without its length.
     /// - Throws: `truncated` if the bytes end too early.
     @inlinable
-    package mutating func readLongBytes() throws(WireError) -> UnsafeRawBufferPointer {
+    public mutating func readLongBytes() throws(WireError) -> UnsafeRawBufferPointer {
         try readBytes(Int(try readUInt32()))
     }
 
     /// A short string as text; bytes that are not UTF-8 are `notText`.
     /// - Throws: `truncated` if the bytes end too early.
-    package mutating func readShortString() throws(WireError) -> String {
+    public mutating func readShortString() throws(WireError) -> String {
         let bytes = try readShortBytes()
         // Names are nearly always ASCII, which needs no validation; that is four times as fast.
         if bytes.allSatisfy({ $0 < 0x80 }) { return String(decoding: bytes, as: UTF8.self) }
@@ -74,14 +74,14 @@ package struct WireReader {
     /// The next `count` bytes.
     /// - Throws: `truncated` if the bytes end too early.
     @inlinable @inline(__always)
-    package mutating func readBytes(_ count: Int) throws(WireError) -> UnsafeRawBufferPointer {
+    public mutating func readBytes(_ count: Int) throws(WireError) -> UnsafeRawBufferPointer {
         guard let bytes = reader.bytes(count) else { throw .truncated }
         return bytes
     }
 
     /// Everything that is left.
     @inlinable
-    package mutating func readRest() -> UnsafeRawBufferPointer {
+    public mutating func readRest() -> UnsafeRawBufferPointer {
         reader.bytes(remaining) ?? reader.rest
     }
 }

@@ -1,21 +1,21 @@
-package import WarrenBasics
+public import WarrenBasics
 
 /// Builds AMQP 0-9-1 bytes (§4.2.5) in one growing block of memory: a connection's outbound buffer.
 ///
 /// Writing costs a bounds check and a store; the block doubles when it is full and is kept from flush to flush.
 /// `reset()` forgets the bytes, `shrink(to:)` gives memory back after a burst.
 @frozen
-package struct WireWriter: ~Copyable {
+public struct WireWriter: ~Copyable {
     @usableFromInline var base: UnsafeMutableRawPointer
     @usableFromInline var capacity: Int
     @usableFromInline var used: Int
 
     /// Bytes written and not yet forgotten.
-    @inlinable package var count: Int { used }
+    @inlinable public var count: Int { used }
 
     /// An empty buffer with room for `capacity` bytes.
     @inlinable
-    package init(capacity: Int = 256) {
+    public init(capacity: Int = 256) {
         precondition(capacity > 0)
         base = .allocate(byteCount: capacity, alignment: 16)
         self.capacity = capacity
@@ -27,28 +27,28 @@ package struct WireWriter: ~Copyable {
 
     /// The bytes written; valid until the next write.
     @inlinable
-    package var bytes: UnsafeRawBufferPointer { UnsafeRawBufferPointer(start: base, count: count) }
+    public var bytes: UnsafeRawBufferPointer { UnsafeRawBufferPointer(start: base, count: count) }
 
     /// Forgets the written bytes and keeps the memory.
     @inlinable
-    package mutating func reset() { used = 0 }
+    public mutating func reset() { used = 0 }
 
     /// Forgets everything after the first `newCount` bytes.
     @inlinable
-    package mutating func truncate(to newCount: Int) {
+    public mutating func truncate(to newCount: Int) {
         precondition(newCount >= 0 && newCount <= count)
         used = newCount
     }
 
     /// Gives memory above `limit` bytes back to the system; the written bytes are kept.
-    package mutating func shrink(to limit: Int) {
+    public mutating func shrink(to limit: Int) {
         guard capacity > limit, count <= limit, limit > 0 else { return }
         replace(capacity: limit)
     }
 
     /// Makes sure that `extra` more bytes fit without growing again.
     @inlinable @inline(__always)
-    package mutating func reserve(_ extra: Int) {
+    public mutating func reserve(_ extra: Int) {
         if capacity - count < extra { grow(extra) }
     }
 
@@ -65,7 +65,7 @@ package struct WireWriter: ~Copyable {
 
     /// Room for `size` bytes that the caller fills at once; they count as written.
     @inlinable @inline(__always)
-    package mutating func append(size: Int) -> ByteWriter {
+    public mutating func append(size: Int) -> ByteWriter {
         reserve(size)
         let start = base + count
         used += size
@@ -80,23 +80,23 @@ package struct WireWriter: ~Copyable {
 
     /// One octet.
     @inlinable @inline(__always)
-    package mutating func write(_ value: UInt8) { writeInteger(value) }
+    public mutating func write(_ value: UInt8) { writeInteger(value) }
 
     /// A two-octet integer, network byte order.
     @inlinable @inline(__always)
-    package mutating func write(_ value: UInt16) { writeInteger(value) }
+    public mutating func write(_ value: UInt16) { writeInteger(value) }
 
     /// A four-octet integer, network byte order.
     @inlinable @inline(__always)
-    package mutating func write(_ value: UInt32) { writeInteger(value) }
+    public mutating func write(_ value: UInt32) { writeInteger(value) }
 
     /// An eight-octet integer, network byte order.
     @inlinable @inline(__always)
-    package mutating func write(_ value: UInt64) { writeInteger(value) }
+    public mutating func write(_ value: UInt64) { writeInteger(value) }
 
     /// Bytes as they are.
     @inlinable @inline(__always)
-    package mutating func write(_ bytes: UnsafeRawBufferPointer) {
+    public mutating func write(_ bytes: UnsafeRawBufferPointer) {
         guard let start = bytes.baseAddress, bytes.count > 0 else { return }
         var writer = append(size: bytes.count)
         writer.write(from: start, count: bytes.count)
@@ -104,21 +104,21 @@ package struct WireWriter: ~Copyable {
 
     /// Overwrites the four octets at `offset`, for lengths that are known only afterwards.
     @inlinable
-    package mutating func overwrite(_ value: UInt32, at offset: Int) {
+    public mutating func overwrite(_ value: UInt32, at offset: Int) {
         precondition(offset >= 0 && offset + 4 <= count)
         (base + offset).storeBytes(of: value.bigEndian, as: UInt32.self)
     }
 
     /// Overwrites the two octets at `offset`, for flags that are known only afterwards.
     @inlinable
-    package mutating func overwrite(_ value: UInt16, at offset: Int) {
+    public mutating func overwrite(_ value: UInt16, at offset: Int) {
         precondition(offset >= 0 && offset + 2 <= count)
         (base + offset).storeBytes(of: value.bigEndian, as: UInt16.self)
     }
 
     /// A short string: one length octet, then the bytes. Text over 255 bytes is cut
     /// before the first Unicode scalar that does not fit, so what is written is UTF-8 whatever the length.
-    package mutating func writeShortString(_ text: String) {
+    public mutating func writeShortString(_ text: String) {
         var text = text
         text.withUTF8 { bytes in
             var count = min(bytes.count, 255)
@@ -131,14 +131,14 @@ package struct WireWriter: ~Copyable {
 
     /// A short string of at most 255 raw bytes.
     @inlinable
-    package mutating func writeShortBytes(_ bytes: UnsafeRawBufferPointer) {
+    public mutating func writeShortBytes(_ bytes: UnsafeRawBufferPointer) {
         precondition(bytes.count <= 255)
         write(UInt8(truncatingIfNeeded: bytes.count))
         write(bytes)
     }
 
     /// A long string: four length octets, then the bytes.
-    package mutating func writeLongBytes(_ bytes: UnsafeRawBufferPointer) {
+    public mutating func writeLongBytes(_ bytes: UnsafeRawBufferPointer) {
         write(UInt32(bytes.count))
         write(bytes)
     }
