@@ -248,7 +248,7 @@ let tests: [Target] = [
         [
             "AMQP", "AMQPClient", "AdminPanels", "Basics", "Changes", "ClusterPanels", "ConsoleApp", "DrillModel",
             "ManagementClient", "ManagementModel", "Messages", "MessagesModel", "Monitor", "OverviewPanels",
-            "QueuePanels", "Recording", "TestSupport",
+            "QueuePanels", "Recording", "TestSupport", "Topology",
         ]),
     // How many tests run at a time. All tests are linked into one program, so only one of them depends on it.
     .target(name: "CWarrenTestWidth", path: "Tests/Support/CWarrenTestWidth", publicHeadersPath: "."),

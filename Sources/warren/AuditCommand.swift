@@ -19,43 +19,43 @@ struct AuditCommand: AsyncParsableCommand {
     }
 
     static let configuration = CommandConfiguration(
-        commandName: "audit", abstract: "List the paths on which a broker can lose messages.",
+        commandName: "audit", abstract: "List the ways in which a broker can lose messages.",
         discussion: """
-            It only reads. Without an address, --context and --file it audits the broker at \(EndpointOptions.localBroker). The console's \
-            panel :audit shows the same, and makes changes by key.
+            This command is read-only. Without an address, --context or --file, it audits the broker at \
+            \(EndpointOptions.localBroker). The console's \
+            :audit panel shows the same findings and has keys to fix them.
 
-            Exit codes: 0 no finding of the level --fail-on, 1 there is one or a part of the broker was left out, \
+            Exit codes: 0 no finding reaches the --fail-on level, 1 one does or part of the broker was not audited, \
             69 unreachable, 77 not permitted.
             """)
 
     @Argument(help: EndpointOptions.addressHelp) var addresses: [String] = []
     @OptionGroup var remote: EndpointOptions
 
-    @Option(help: ArgumentHelp("Audit a file of definitions instead of a broker.", valueName: "file"))
+    @Option(help: ArgumentHelp("Audit a definitions file instead of a broker.", valueName: "file"))
     var file: String?
 
-    @Option(help: ArgumentHelp("Only this vhost.", valueName: "name"))
-    var vhost: String?
-
-    @Option(help: "How to write the report.")
+    @Option(help: "Format of the report.")
     var format = Format.text
 
-    @Option(help: ArgumentHelp("The mildest finding that makes the exit code 1.", valueName: "level"))
+    @Option(help: ArgumentHelp("Exit with 1 on findings of this level or higher.", valueName: "level"))
     var failOn = Level.warning
 
     @Option(
         help: ArgumentHelp(
-            "Findings to leave out, one a line: RULE [NAME] [in VHOST].",
-            discussion: "* stands for any text, and # begins a comment line.", valueName: "file"))
+            "Findings to ignore, one per line: RULE [NAME] [in VHOST].",
+            discussion: "* matches any text, and # starts a comment line.", valueName: "file"))
     var ignore: String?
 
-    @Flag(help: "Name the rules, and audit nothing.")
+    @Flag(help: "List the rules and exit.")
     var listRules = false
+
+    private var vhost: String? { remote.vhost }
 
     func validate() throws {
         if listRules, format != .text { throw ValidationError("--list-rules prints only text") }
         if file != nil, remote.namesBroker || !addresses.isEmpty {
-            throw ValidationError("name a broker or --file, not both")
+            throw ValidationError("specify a broker or --file, not both")
         }
     }
 
@@ -94,7 +94,7 @@ struct AuditCommand: AsyncParsableCommand {
         }
         return try await remote.orLocalBroker(adding: addresses).withEndpoint { endpoint, target in
             do throws(EndpointError) {
-                return try await BrokerSnapshot.read(endpoint, vhost: vhost ?? target.context?.vhost)
+                return try await BrokerSnapshot.read(endpoint, vhost: target.vhost)
             } catch {
                 guard case .notFound = error, vhost != nil else { throw error }
                 throw Failure("--vhost: \(error.message)", .usage)

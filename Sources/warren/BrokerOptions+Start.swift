@@ -16,7 +16,7 @@ extension BrokerOptions {
         isTLSOnly: Bool = false, log: EventLog? = nil
     ) async throws -> RunningServices {
         // --faults alone means nothing without other nodes.
-        if faults, nodeCount == 1 { throw Failure("--faults needs a cluster: use --nodes 3", .usage) }
+        if faults, nodeCount == 1 { throw Failure("--faults requires a cluster: use --nodes 3", .usage) }
         let users = try login.users()
         OpenFiles.raiseLimit()
         if let access = access(of: login.user) { Main.standardError(access) }
@@ -38,7 +38,7 @@ extension BrokerOptions {
             } catch let error as ManagementListenError {
                 throw Failure(
                     "the metrics port \(address(error.port)) cannot be opened: \(error.reason). "
-                        + "Choose another with --metrics-port; 0 means any free one", .unavailable)
+                        + "Choose another with --metrics-port; 0 picks a free port", .unavailable)
             }
         } catch let error as StorageError {
             throw Failure(error.description, .ioError)
@@ -46,9 +46,9 @@ extension BrokerOptions {
             let option = ports.option(of: error.port, nodes: nodeCount) ?? "--amqp-port"
             throw Failure(
                 """
-                \(error). Ways out:
-                  another port:                 \(option) 0 (any free one) or \(option) \(min(error.port + 1, 65535))
-                  look at what listens there:   warren http://\(address(15672))
+                \(error). You can:
+                  use another port:             \(option) 0 (any free one) or \(option) \(min(error.port + 1, 65535))
+                  see what is listening there:  warren http://\(address(15672))
                 """, .unavailable)
         } catch let error as ListenError {
             throw Failure("\(error). Choose an address of this machine with --bind", .unavailable)
@@ -57,9 +57,9 @@ extension BrokerOptions {
             let scheme = option == "--https-port" ? "https" : "http"
             throw Failure(
                 """
-                \(error). Ways out:
-                  another port:                 \(option) 0 (any free one) or \(option) \(min(error.port + 1, 65535))
-                  look at what listens there:   warren \(scheme)://\(address(error.port))
+                \(error). You can:
+                  use another port:             \(option) 0 (any free one) or \(option) \(min(error.port + 1, 65535))
+                  see what is listening there:  warren \(scheme)://\(address(error.port))
                 """, .unavailable)
         }
     }

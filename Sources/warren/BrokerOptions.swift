@@ -12,25 +12,25 @@ import WarrenTerminal
 /// The options of every command that starts a broker.
 struct BrokerOptions: ParsableArguments {
     @Option(
-        help: "Nodes, 1 to 7. Several make a cluster in this process; more than half must be up for any to serve.")
+        help: "Number of nodes, 1 to 7. Several form a cluster in this process, which requires a majority to be up.")
     var nodes: Int?
 
-    @Flag(help: "Let people on this machine crash, pause and cut off the nodes of a cluster.")
+    @Flag(help: "Allow users on this machine to crash, pause and cut off cluster nodes.")
     var faults = false
 
     @Option(
         name: .customLong("amqp-port"),
-        help: "AMQP port, of several nodes the first one's, of the next one more; 0 means any free one.")
+        help: "AMQP port of the first node. Each further node uses the next port. 0 picks a free port.")
     var amqpPort: Int?
 
     @Option(
         name: .customLong("http-port"),
-        help: "Port of the management API, as RabbitMQ's, likewise; 0 means any free one.")
+        help: "Port of the RabbitMQ-compatible management API, numbered like --amqp-port. 0 picks a free port.")
     var httpPort: Int?
 
     @Option(
         name: .customLong("metrics-port"),
-        help: "A port for Prometheus that asks for no login, likewise; RabbitMQ's is 15692. None by default.")
+        help: "Prometheus port (no login), numbered like --amqp-port. RabbitMQ uses 15692. Off by default.")
     var metricsPort: Int?
 
     @Option(help: "Address to listen on.")
@@ -39,28 +39,28 @@ struct BrokerOptions: ParsableArguments {
     @Option(
         name: .customLong("http-host"),
         help: ArgumentHelp(
-            "A name under which clients reach the management API, besides localhost and this machine's own. May be given again.",
+            "A host name for the management API, besides localhost and this machine's own. Can be repeated.",
             valueName: "name"))
     var httpHosts: [String] = []
 
     @Option(
         name: .customLong("memory-limit"),
-        help: "Memory of a node above which publishers are not read, in MiB.")
+        help: "Memory limit per node, in MiB. Above it, publishers are blocked.")
     var memoryLimitMiB = 1024
 
-    @Option(help: "Directory for what is durable; made where there is none.")
+    @Option(help: "Directory for durable data. It is created if it does not exist.")
     var data: String?
 
-    @Flag(help: "Keep nothing beyond the end; a cluster keeps in a temporary directory what its nodes restart from.")
+    @Flag(help: "Keep no data after exit. A cluster uses a temporary directory so that its nodes can restart.")
     var ephemeral = false
 
     @Option(
-        help: "When something counts as durable: always, once the disk has it; os, once the system has it.")
+        help: "When a write counts as durable: once it is on disk (always), or once the OS has it (os).")
     var sync = SyncOption.always
 
     @Flag(
         help:
-            "Go on without what is damaged in the data directory; a cluster's node gets what was agreed upon from the others."
+            "Skip damaged data in the data directory. A cluster node recovers committed data from its peers."
     )
     var salvage = false
 
@@ -89,14 +89,14 @@ struct BrokerOptions: ParsableArguments {
     }
 
     func validate() throws {
-        if ephemeral, data != nil { throw ValidationError("--data and --ephemeral exclude each other") }
+        if ephemeral, data != nil { throw ValidationError("--data and --ephemeral cannot be used together") }
         if let nodes, !(1...ClusterOptions.maxNodes).contains(nodes) {
             throw ValidationError("--nodes \(nodes): use 1 to \(ClusterOptions.maxNodes)")
         }
         if let name = httpHosts.first(where: { $0.isEmpty || $0.contains("/") || $0.contains(" ") }) {
-            throw ValidationError("--http-host '\(name)' is no host name: use one like mq.example.com")
+            throw ValidationError("--http-host '\(name)' is not a host name: use one like mq.example.com")
         }
-        if faults, nodes == 1 { throw ValidationError("--faults needs a cluster: use --nodes 3") }
+        if faults, nodes == 1 { throw ValidationError("--faults requires a cluster: use --nodes 3") }
         for (name, port) in chosenPorts.named {
             let last = 65536 - (nodes ?? 1)
             guard let port, !(0...last).contains(port) else { continue }

@@ -22,11 +22,13 @@ struct CheckCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "check", abstract: "Print what is wrong on a broker now, and why.",
         discussion: """
-            It only reads, and prints what the console shows under "Needs attention". Without an address or --context it \
+            This command is read-only. It prints what the console shows under "Needs attention". \
+            Without an address or --context, it \
             checks the broker at \(EndpointOptions.localBroker). Problems that you have muted in the console are listed as \
             muted, and do not count.
 
-            Exit codes: 1 there is a problem of the level --fail-on; otherwise 69 or 77 if the queues, the nodes or their \
+            Exit codes: 1 if a problem reaches the --fail-on level; otherwise 69 or 77 if the queues, the nodes \
+            or their \
             alarms could not be read (unreachable, not permitted); otherwise 0.
             """)
 
@@ -35,16 +37,13 @@ struct CheckCommand: AsyncParsableCommand {
     @Argument(help: EndpointOptions.addressHelp) var addresses: [String] = []
     @OptionGroup var remote: EndpointOptions
 
-    @Option(help: ArgumentHelp("Only this vhost, and the nodes.", valueName: "name"))
-    var vhost: String?
-
     @Option(name: .customLong("for"), help: ArgumentHelp("How long to observe the broker.", valueName: "seconds"))
     var time = 16
 
-    @Option(help: ArgumentHelp("The mildest problem that makes the exit code 1.", valueName: "level"))
+    @Option(help: ArgumentHelp("Exit with 1 on problems of this level or higher.", valueName: "level"))
     var failOn = Level.warning
 
-    @Option(help: "How to write the result.")
+    @Option(help: "Format of the result.")
     var format = Format.text
 
     @Option(
@@ -68,7 +67,7 @@ struct CheckCommand: AsyncParsableCommand {
             if let file { options.observer = { Self.write($0, to: file) } }
             do {
                 return try await Check.observe(
-                    target.endpoints, vhost: vhost ?? target.context?.vhost, options: options, for: .seconds(time)
+                    target.endpoints, vhost: target.vhost, options: options, for: .seconds(time)
                 ) { Muting(mutes, lossyQueues: target.context?.lossyQueues ?? [], $0) }
             } catch EndpointError.notFound(let what) {
                 throw Failure("--vhost: there is no \(what)", .usage)

@@ -15,12 +15,12 @@ struct ConsoleCommand: AsyncParsableCommand, ConsoleHost {
     static let configuration = CommandConfiguration(
         commandName: "console", abstract: "Open the console.",
         discussion: """
-            Without an address the console opens on a broker of its own, which takes the options of 'warren serve'. That \
-            broker keeps nothing unless --data says where, and ends with the console. For anything that others use, run \
-            'warren serve' and keep the console apart. Without a terminal the console prints a snapshot and exits.
+            Without an address, the console starts an embedded broker, which takes the options of 'warren serve'. That \
+            broker keeps no data unless you set --data, and stops with the console. For a shared broker, run \
+            'warren serve' and open the console separately. Without a terminal, the console prints a snapshot and exits.
 
-            The login comes from --user and --password-file, or from WARREN_USER and WARREN_PASSWORD; guest/guest \
-            otherwise. A missing or wrong password is asked for at the terminal.
+            The login comes from --user and --password-file, or from WARREN_USER and WARREN_PASSWORD. The default \
+            is guest/guest. If the password is missing or wrong, Warren prompts for it.
 
             Exit codes: 0 done, 1 the answer is no, 2 usage, 69 endpoint unreachable, 77 not permitted.
             """, shouldDisplay: false)
@@ -35,11 +35,11 @@ struct ConsoleCommand: AsyncParsableCommand, ConsoleHost {
         let remote = try remote.adding(addresses)
         if remote.namesBroker, let option = try broker.firstGiven {
             throw Failure(
-                "\(option) is for Warren's own broker, which does not start beside an address or --context. "
-                    + "Leave one of them out", .usage)
+                "\(option) is for Warren's own broker, which is not started with an address or --context. "
+                    + "Remove one of them", .usage)
         }
         if !remote.namesBroker, let option = remote.firstGiven {
-            throw Failure("\(option) is for a remote broker: name its address, or --context NAME", .usage)
+            throw Failure("\(option) is for a remote broker: specify its address or --context NAME", .usage)
         }
         // A password command may hang, so ctrl-c must work meanwhile.
         if let target = try await ConsoleSession.beforeScreen(isEphemeral: false, remote.target) {

@@ -19,7 +19,7 @@ struct ConsoleSession {
     func run() async throws {
         guard Screen.isAvailable else {
             if display.record != nil {
-                throw Failure("--record needs a terminal; without one use 'warren record'", .usage)
+                throw Failure("--record requires a terminal; without one, use 'warren record'", .usage)
             }
             print(try await snapshot(at: Self.snapshotSize, panel: .queues).text)
             return

@@ -19,16 +19,14 @@ struct DefinitionsCommand: ParsableCommand {
         @OptionGroup var remote: EndpointOptions
         @Argument(
             help: ArgumentHelp(
-                "The broker's addresses, then the file. A file that exists is not overwritten.",
+                "The broker's addresses, then the file. An existing file is not overwritten.",
                 valueName: "address-or-file"))
         var words: [String]
-        @Option(help: ArgumentHelp("Only this vhost, without users and permissions.", valueName: "name"))
-        var vhost: String?
 
         func run() async throws {
             let file = words.last ?? ""
             let source = try await remote.adding(words.dropLast()).withEndpoint { endpoint, _ in
-                try await DefinitionsSource.read(endpoint, vhost: vhost)
+                try await DefinitionsSource.read(endpoint, vhost: remote.vhost)
             }
             do throws(EndpointError) { try source.write(file: file) } catch { throw Failure(error.message, .ioError) }
             print("\(file): \(source.contents)")
@@ -44,7 +42,7 @@ struct DefinitionsCommand: ParsableCommand {
 
         func run() async throws {
             let comparison = try await remote.adding(source.addresses).withEndpoint { endpoint, _ in
-                try await source.request().compare(with: endpoint)
+                try await source.request(vhost: remote.vhost).compare(with: endpoint)
             }
             print(comparison.lines.map(\.visible).joined(separator: "\n"))
             if !comparison.isEqual { throw Failure("the definitions differ", .no) }
@@ -53,25 +51,25 @@ struct DefinitionsCommand: ParsableCommand {
 
     struct Import: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "List the differences, and with --yes send them. No definition is deleted.",
-            discussion: "The exit code is 1 if the broker lacks something of the source afterwards.")
+            abstract: "List the differences, and import them with --yes. No definition is deleted.",
+            discussion: "Exits with 1 if any definition from the source is still missing afterwards.")
 
         @OptionGroup var remote: EndpointOptions
         @OptionGroup var source: SourceOptions
-        @Flag(help: "Send the differences.") var yes = false
+        @Flag(help: "Import the differences.") var yes = false
         @Option(help: EndpointOptions.unlockHelp) var unlock: [String] = []
 
         func run() async throws {
             try await remote.adding(source.addresses).withEndpoint { endpoint, target in
                 if yes { try target.checkAllowed(unlock: unlock) }
-                let request = try await source.request()
+                let request = try await source.request(vhost: remote.vhost)
                 var comparison = try await request.compare(with: endpoint)
                 Main.standardOutput(comparison.lines.map(\.visible).joined(separator: "\n"))
                 for case let warning? in [comparison.loginWarning, comparison.messageWarning] {
                     Main.warn(warning)
                 }
                 if comparison.sentCount > 0 {
-                    guard yes else { throw Failure("nothing was sent; --yes imports", .no) }
+                    guard yes else { throw Failure("nothing was sent; add --yes to import", .no) }
                     try await send(comparison, to: endpoint)
                     // The broker may refuse the login that has just changed.
                     guard comparison.loginWarning == nil else { return print("Imported.") }
@@ -79,7 +77,7 @@ struct DefinitionsCommand: ParsableCommand {
                     Main.standardOutput("Imported. Compared again: \(comparison.summary).")
                 }
                 let missing = comparison.sentCount + comparison.blockedCount
-                if missing > 0 { throw Failure("definitions of the source that the broker lacks: \(missing)", .no) }
+                if missing > 0 { throw Failure("definitions still missing on the broker: \(missing)", .no) }
             }
         }
 
@@ -88,7 +86,7 @@ struct DefinitionsCommand: ParsableCommand {
                 try await comparison.send(
                     to: endpoint, log: .standard(environment: ProcessInfo.processInfo.environment))
             } catch let error as EndpointError {
-                throw Failure("\(error.message); a part may be there, and diff shows the rest", error.failure.status)
+                throw Failure("\(error.message); it may be partly imported; diff shows the rest", error.failure.status)
             } catch {
                 throw Failure("the action log: \(error.systemReason); diff shows what was sent", .ioError)
             }
@@ -99,7 +97,7 @@ struct DefinitionsCommand: ParsableCommand {
     struct SourceOptions: ParsableArguments {
         @Argument(
             help: ArgumentHelp(
-                "The broker's addresses, then a file of definitions unless --from is given.",
+                "The broker's addresses, then a definitions file unless --from is given.",
                 valueName: "address-or-file"))
         var words: [String] = []
 
@@ -111,20 +109,18 @@ struct DefinitionsCommand: ParsableCommand {
                 valueName: "broker"))
         var from: String?
 
-        @Option(help: ArgumentHelp("Only this vhost.", valueName: "name")) var vhost: String?
-
         @Flag(help: "Give existing users the source's passwords. Otherwise they keep theirs.") var passwords = false
 
         var addresses: [String] { from == nil ? words.dropLast() : words }
 
         func validate() throws {
-            if from == nil, words.isEmpty { throw ValidationError("name a file, or another broker with --from") }
+            if from == nil, words.isEmpty { throw ValidationError("specify a file, or another broker with --from") }
             if from?.contains("@") == true {
-                throw ValidationError("--from takes no login; set WARREN_FROM_USER and WARREN_FROM_PASSWORD")
+                throw ValidationError("--from does not accept a login; set WARREN_FROM_USER and WARREN_FROM_PASSWORD")
             }
         }
 
-        func request() async throws(EndpointError) -> DefinitionsComparison.Request {
+        func request(vhost: String?) async throws(EndpointError) -> DefinitionsComparison.Request {
             let environment = ProcessInfo.processInfo.environment
             let other = from.map {
                 OtherBroker(

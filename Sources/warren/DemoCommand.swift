@@ -16,7 +16,7 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost {
         commandName: "demo",
         abstract: "Open the console on a throw-away cluster with traffic.",
         discussion: """
-            There are three nodes, and they may be crashed, paused and cut off, unless --nodes says otherwise. \
+            The cluster has three nodes unless you set --nodes. You can crash them, pause them and cut them off. \
             Without a terminal the demo runs for a few seconds, prints its overview and exits.
             """)
 
@@ -44,7 +44,7 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost {
             let conflict = try await ConsoleSession.beforeScreen(isEphemeral: false, workload.conflict)
         {
             try await running.stop()
-            throw Failure("--data \(folder) does not fit this demo: \(conflict). Use an empty folder", .usage)
+            throw Failure("--data \(folder) does not fit this demo: \(conflict). Use an empty directory", .usage)
         }
         for policy in DemoWorkload.policies { try await running.endpoint.setPolicy(policy) }
         running.countClients { workload.counts }
@@ -74,11 +74,11 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost {
     /// Waits for the traffic to begin, watches it and prints the overview. A signal ends the wait, so that the caller can
     /// remove the cluster's directory.
     private static func printOverview(_ session: ConsoleSession, _ workload: DemoWorkload) async throws {
-        let text = try await StopSignals.run(cleaningUpWithin: .seconds(10), else: "the demo's directory stays") {
+        let text = try await StopSignals.run(cleaningUpWithin: .seconds(10), else: "the demo's directory is kept") {
             let deadline = ContinuousClock.now + maxStart
             while workload.counts.confirmed == 0 {
                 guard ContinuousClock.now < deadline else {
-                    throw Failure("the demo's broker has confirmed no message in \(maxStart)", .unavailable)
+                    throw Failure("the demo's broker did not confirm any message within \(maxStart)", .unavailable)
                 }
                 try await Task.sleep(for: .milliseconds(50))
             }

@@ -6,21 +6,21 @@ import WarrenMonitor
 
 /// How the console looks and what it may do.
 struct DisplayOptions: ParsableArguments {
-    @Flag(name: .customLong("read-only"), help: "Refuse every change of the broker.")
+    @Flag(name: .customLong("read-only"), help: "Refuse all changes to the broker.")
     var isReadOnly = false
 
-    @Option(help: ArgumentHelp("How often to refresh; a remote broker 5 s or more.", valueName: "seconds"))
+    @Option(help: ArgumentHelp("Refresh interval; at least 5 s for a remote broker.", valueName: "seconds"))
     var refresh: Double?
 
     @Option(
         name: .customLong("keys"),
-        help: ArgumentHelp("Your own keys, in place of keys.yaml.", valueName: "path"))
+        help: ArgumentHelp("Key bindings to use instead of keys.yaml.", valueName: "path", visibility: .hidden))
     var keyFile: String?
 
     @Option(help: ArgumentHelp("A theme's name, or the path of a theme file.", valueName: "name"))
     var theme: String?
 
-    @Option(help: ArgumentHelp("Write what the console sees, for warren replay.", valueName: "file"))
+    @Option(help: ArgumentHelp("Record the session for warren replay.", valueName: "file"))
     var record: String?
 
     @Option(

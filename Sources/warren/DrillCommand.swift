@@ -19,7 +19,7 @@ struct DrillCommand: ParsableCommand {
         subcommands: [List.self, Run.self])
 
     struct List: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Name the drills and their claims.")
+        static let configuration = CommandConfiguration(abstract: "List the drills and the claims they test.")
 
         func run() {
             for drill in Drill.allCases { print("\(TextWidth.padRight(drill.rawValue, 12))  \(drill.claim)") }
@@ -35,15 +35,16 @@ struct DrillCommand: ParsableCommand {
             abstract: "Run drills, by default all of them.",
             discussion: """
                 Without --uri each drill gets a throw-away cluster of three nodes, and cuts their power. With --uri it \
-                runs on that broker, in queues named warren.drill.*, and loads it fully for some seconds. Without \
+                runs on that broker, in queues named warren.drill.*, and puts it under full load for a few seconds. \
+                Without \
                 --management the broker's policies apply to these queues, so use a vhost without policies. A drill \
-                deletes its queues and restarts the nodes that it has crashed, also after ctrl-c.
+                deletes its queues and restarts the nodes that it has crashed, even after ctrl-c.
 
                 Exit codes: 0 no claim fails, 1 a claim fails, 69 a drill could not finish, 130 ctrl-c.
                 """)
 
         /// Checked only in `run`: the value of an unknown option would be reported as an unknown drill.
-        @Argument(help: ArgumentHelp("The drills; 'warren drill list' names them.", valueName: "name"))
+        @Argument(help: ArgumentHelp("The drills to run; see 'warren drill list'.", valueName: "name"))
         var names: [String] = []
 
         @Option(
@@ -51,8 +52,9 @@ struct DrillCommand: ParsableCommand {
             help: ArgumentHelp(
                 "AMQP URL of a broker; give one for each of its nodes.",
                 discussion: """
-                    Without a login in it, WARREN_USER and WARREN_PASSWORD count; guest/guest otherwise. Another machine \
-                    needs amqps and https, or --insecure.
+                    If the URL has no login, WARREN_USER and WARREN_PASSWORD are used, or else guest/guest. \
+                    A remote broker \
+                    requires amqps and https, or --insecure.
                     """,
                 valueName: "amqp-url"))
         var uris: [String] = []
@@ -79,13 +81,13 @@ struct DrillCommand: ParsableCommand {
         /// The main command takes these options wherever they stand, so they can only be read through its group.
         @OptionGroup(visibility: .private) var remote: EndpointOptions
 
-        @Option(help: ArgumentHelp("How long end-to-end runs.", valueName: "seconds"))
+        @Option(help: ArgumentHelp("Duration of the end-to-end drill.", valueName: "seconds"))
         var duration = 60.0
 
         @Option(help: ArgumentHelp("How long each rate is measured.", valueName: "seconds"))
         var measure = 1.0
 
-        @Option(help: "Repeats the random choices of an earlier run.")
+        @Option(help: "Repeat the random choices of an earlier run.")
         var seed: UInt64?
 
         @Option(help: "text or json.")
@@ -105,7 +107,7 @@ struct DrillCommand: ParsableCommand {
 
         func validate() throws {
             if (crashCommand == nil) != (restartCommand == nil) {
-                throw ValidationError("--crash-command and --restart-command belong together")
+                throw ValidationError("--crash-command and --restart-command must be used together")
             }
             for case let command? in [crashCommand, restartCommand] {
                 // The shell would run the node's name as a program.
@@ -113,16 +115,16 @@ struct DrillCommand: ParsableCommand {
                 throw ValidationError("'\(command)' must end with a command, to which the node's name is appended")
             }
             if uris.isEmpty, crashCommand != nil || !management.isEmpty {
-                throw ValidationError("--management and --crash-command need --uri: the AMQP address of each node")
+                throw ValidationError("--management and --crash-command require --uri: the AMQP address of each node")
             }
-            if remote.namesBroker || !remote.amqpAddresses.isEmpty {
+            if remote.namesBroker || remote.vhost != nil || !remote.amqpAddresses.isEmpty {
                 throw ValidationError("a drill takes its broker from --uri and --management only")
             }
             if (remote.login.user ?? remote.login.passwordFile) != nil {
                 throw ValidationError("a drill takes its login from --uri, or from WARREN_USER and WARREN_PASSWORD")
             }
             if (remote.cacertfile ?? remote.certfile ?? remote.keyfile) != nil || !remote.metricsAddresses.isEmpty {
-                throw ValidationError("a drill reads no metrics, and takes the files for TLS from its --uri")
+                throw ValidationError("a drill does not read metrics, and takes its TLS files from its --uri")
             }
             if !(1...14_400).contains(duration) {
                 throw ValidationError("--duration \(duration): use 1 to 14400 seconds")
@@ -137,7 +139,7 @@ struct DrillCommand: ParsableCommand {
             options.seed = seed ?? options.seed
             let (target, endpoints) = try target()
             let scratch = ScratchCluster(options: options)
-            let risk = "nodes may be down, and queues warren.drill.* may be left"
+            let risk = "nodes may be down, and queues warren.drill.* may be left behind"
             let end = await Result {
                 try await StopSignals.run(cleaningUpWithin: Self.cleanupPatience, else: risk) { [options] in
                     try await runAll(drills) { drill, progress in
@@ -161,7 +163,7 @@ struct DrillCommand: ParsableCommand {
                     // An invalid --management is reported below.
                     management: management.first.flatMap { try? EndpointURL($0) })
             }
-            if Set(nodes.map(\.virtualHost)).count > 1 { throw Failure("all --uri must name the same vhost", .usage) }
+            if Set(nodes.map(\.virtualHost)).count > 1 { throw Failure("every --uri must use the same vhost", .usage) }
             // The management API has the same users.
             (environment[Credentials.userVariable], environment[Credentials.passwordVariable]) = (
                 nodes[0].user, nodes[0].password

@@ -18,21 +18,24 @@ struct EndpointOptions: ParsableArguments {
     // Each help has one line at 80 columns, so that `warren --help` fits 40 lines.
     @Option(
         name: .customLong("connect"),
-        help: ArgumentHelp("The same as an address by itself; one for each node.", valueName: "address"))
+        help: ArgumentHelp("Same as the address argument; one per node.", valueName: "address"))
     var addresses: [String] = []
 
-    @Option(help: ArgumentHelp("A broker of config.yaml; :context adds one.", valueName: "name"))
+    @Option(help: ArgumentHelp("A broker saved in config.yaml; :context adds one.", valueName: "name"))
     var context: String?
+
+    @Option(help: ArgumentHelp("Only this virtual host; by default the context's.", valueName: "name"))
+    var vhost: String?
 
     @OptionGroup var login: LoginOptions
 
     @Flag(help: "Send the password over plain HTTP to another machine.")
     var insecure = false
 
-    @Option(help: ArgumentHelp("The authorities that sign the broker's certificate.", valueName: "file"))
+    @Option(help: ArgumentHelp("CA certificates to verify the broker with.", valueName: "file"))
     var cacertfile: String?
 
-    @Option(help: ArgumentHelp("A certificate to show; --keyfile names its key.", valueName: "file"))
+    @Option(help: ArgumentHelp("Client certificate; requires --keyfile.", valueName: "file"))
     var certfile: String?
 
     @Option(help: ArgumentHelp("The private key of --certfile.", valueName: "file", visibility: .hidden))
@@ -51,6 +54,7 @@ struct EndpointOptions: ParsableArguments {
     /// The first option that only a remote broker takes.
     var firstGiven: String? {
         let options = [
+            ("--vhost", vhost != nil),
             ("--insecure", insecure), ("--cacertfile", cacertfile != nil), ("--certfile", certfile != nil),
             ("--amqp", !amqpAddresses.isEmpty), ("--metrics", !metricsAddresses.isEmpty),
         ]
@@ -59,9 +63,9 @@ struct EndpointOptions: ParsableArguments {
 
     func validate() throws {
         if context != nil, !addresses.isEmpty {
-            throw ValidationError("--context and an address name two brokers: use one of them")
+            throw ValidationError("specify either --context or an address, not both")
         }
-        if (certfile == nil) != (keyfile == nil) { throw ValidationError("--certfile and --keyfile belong together") }
+        if (certfile == nil) != (keyfile == nil) { throw ValidationError("use --certfile and --keyfile together") }
     }
 
     /// The options with the addresses that stand without `--connect`.
@@ -69,7 +73,7 @@ struct EndpointOptions: ParsableArguments {
         if let word = words.first(where: { !BrokerAddress.isMeant(by: $0) }) {
             let isSubcommand = WarrenCommand.configuration.subcommands.contains { $0.name == word }
             let advice = isSubcommand ? "A subcommand comes first: warren \(word) ADDRESS" : Self.advice(word)
-            throw Failure("'\(word)' is no address. \(advice)", .usage)
+            throw Failure("'\(word)' is not an address. \(advice)", .usage)
         }
         var options = self
         options.addresses += words
@@ -84,7 +88,7 @@ struct EndpointOptions: ParsableArguments {
 
     /// What to write if a bare word was meant as a broker.
     static func advice(_ word: String) -> String {
-        "For a host of this name write \(word):15672, for a context --context \(word)."
+        "For a host with this name, use \(word):15672. For a context, use --context \(word)."
     }
 
     /// The broker to connect to; nil if none is given. Opens its tunnel, and may ask at the terminal.
@@ -130,7 +134,7 @@ struct EndpointOptions: ParsableArguments {
         if !amqpAddresses.isEmpty { (plan.amqpURLs, plan.amqpName) = (amqpAddresses, "--amqp") }
         if !metricsAddresses.isEmpty { (plan.metricsURLs, plan.metricsName) = (metricsAddresses, "--metrics") }
         plan.allowsInsecure = plan.allowsInsecure || insecure
-        plan.warn = Main.warn
+        (plan.warn, plan.vhost) = (Main.warn, vhost ?? found?.vhost)
         if let cacertfile { plan.tls.authorities = cacertfile }
         if let certfile { (plan.tls.certificate, plan.tls.key) = (certfile, keyfile) }
         if let found { plan.tunnel = try await Tunnel.open(found) }
@@ -144,7 +148,7 @@ struct EndpointOptions: ParsableArguments {
     private func user(of plan: RemoteTarget.Plan) throws -> String? {
         let urls = addresses.compactMap { try? EndpointURL($0) }
         if let user = login.user, urls.contains(where: { $0.user != nil && $0.user != user }) {
-            throw Failure("--user and the URL name two users: leave the login out of the URL", .usage)
+            throw Failure("--user and the URL specify different users: remove the login from the URL", .usage)
         }
         return urls.first?.user ?? plan.context?.user ?? plan.environment[Credentials.userVariable]
     }
@@ -159,7 +163,7 @@ extension EndpointOptions {
     /// Runs some work on the broker, and closes its endpoints afterwards.
     func withTarget<Value>(_ work: (RemoteTarget) async throws -> Value) async throws -> Value {
         guard let target = try await target() else {
-            throw Failure("name a broker: its address, such as localhost, or --context NAME", .usage)
+            throw Failure("specify a broker: its address, such as localhost, or --context NAME", .usage)
         }
         let result = await Result { try await work(target) }
         for endpoint in target.endpoints { await endpoint.shutdown() }

@@ -13,7 +13,7 @@ extension EventLog {
         do {
             return EventLog(.info, to: try openFile("console.log", in: folder), printable: \.visible)
         } catch {
-            Main.standardError("warren: no log is kept: \(error)")
+            Main.standardError("warren: logging is disabled: \(error)")
             return nil
         }
     }

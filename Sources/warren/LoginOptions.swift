@@ -4,10 +4,10 @@ import WarrenConfig
 
 /// A user and its password: the login at a remote broker, or an administrator of the broker in this process.
 struct LoginOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("The user at the broker; under serve, an administrator.", valueName: "name"))
+    @Option(help: ArgumentHelp("User to log in as; serve adds it as an administrator.", valueName: "name"))
     var user: String?
 
-    @Option(help: ArgumentHelp("Its first line is the password.", valueName: "file"))
+    @Option(help: ArgumentHelp("File with the password on its first line.", valueName: "file"))
     var passwordFile: String?
 
     func validate() throws {
@@ -30,10 +30,10 @@ struct LoginOptions: ParsableArguments {
     func users() throws -> Users {
         guard (user == nil) == (passwordFile == nil) else {
             throw Failure(
-                "--user and --password-file belong together: they add an administrator to Warren's own broker. "
-                    + "To log in at another broker, name its address: warren mq.example --user NAME", .usage)
+                "--user and --password-file must be used together: they add an administrator to Warren's own broker. "
+                    + "To log in to another broker, give its address: warren mq.example --user NAME", .usage)
         }
-        guard user != Users.guest else { throw Failure("--user: guest is there already; choose another name", .usage) }
+        guard user != Users.guest else { throw Failure("--user: guest already exists; choose another name", .usage) }
         var users = Users()
         if let user, let password = try password() { users.add(user, password: password) }
         return users

@@ -23,17 +23,22 @@ struct MessagesCommand: ParsableCommand {
 
     struct Save: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Write the ready messages to a file of JSON lines that only you can read.",
+            abstract: "Write the ready messages to a JSON Lines file that only you can read.",
             discussion:
-                "Without --take the messages are held meanwhile, so at most \(HoldStatus.maxMessages.grouped) are saved."
+                "Without --take, the messages are held while they are saved, "
+                + "so at most \(HoldStatus.maxMessages.grouped) are saved."
         )
 
-        @Argument var queue: String
-        @Argument(help: "A new file. With --take, a file of saved messages is continued.") var file: String
-        @Flag(help: "Remove each message from the queue once it is on the disk.") var take = false
+        @Argument(
+            help: ArgumentHelp(
+                "The broker's addresses, the queue, and a new file. With --take, an existing save file is appended to.",
+                valueName: "address-queue-file")) var words: [String]
+        @Flag(help: "Remove each message from the queue once it is on disk.") var take = false
         @OptionGroup var options: Options
 
         func run() async throws {
+            let (options, names) = try options.reading(words, as: "QUEUE FILE", 2...2)
+            let (queue, file) = (names[0], names[1])
             let path = URL(filePath: file).path(percentEncoded: false)
             try await options.run { MoveOrder(from: QueueID(vhost: $0, name: queue), to: .file(path), keeps: !take) }
         }
@@ -41,18 +46,22 @@ struct MessagesCommand: ParsableCommand {
 
     struct Restore: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Publish the messages of a file to a queue. The file stays.",
-            discussion: "A restore that was stopped or killed goes on where it was, while file and target are the same."
+            abstract: "Publish the messages of a file to a queue. The file is kept.",
+            discussion: "An interrupted restore resumes where it stopped, if the file and target are unchanged."
         )
 
-        @Argument var file: String
-        @Argument(help: "By default the queue that the messages were saved from.") var queue: String?
+        @Argument(
+            help: ArgumentHelp(
+                "The broker's address, the file, and the queue if it is not the one that the messages were saved from.",
+                valueName: "address-file-queue")) var words: [String]
         @Option(help: ArgumentHelp("Begin at this line of the file.", valueName: "number")) var fromLine: Int?
         @OptionGroup var options: Options
 
         func validate() throws { if fromLine ?? 1 < 1 { throw ValidationError("--from-line counts from 1") } }
 
         func run() async throws {
+            let (options, names) = try options.reading(words, as: "FILE [QUEUE]", 1...2)
+            let (file, queue) = (names[0], names.dropFirst().first)
             let saved: QueueID?
             do {
                 let reader = try MessageFileReader(path: file)
@@ -61,11 +70,11 @@ struct MessagesCommand: ParsableCommand {
             } catch {
                 throw Failure(error.description, .ioError)
             }
-            guard let saved else { throw Failure("\(file) has no message to restore", .no) }
+            guard let saved else { throw Failure("\(file) has no messages to restore", .no) }
             // Messages of several virtual hosts are merged only into a queue that is named in full.
             let source = RestoreFile(
                 path: file, firstLine: fromLine, notes: Options.log.restoreNotes,
-                savedVhost: queue != nil && options.vhost != nil ? nil : saved.vhost,
+                savedVhost: queue != nil && options.remote.vhost != nil ? nil : saved.vhost,
                 savedQueue: queue == nil ? saved.name : nil)
             try await options.run(preferring: queue == nil ? saved.vhost : nil, otherwise: saved.vhost) { vhost in
                 let name = queue ?? saved.name
@@ -76,33 +85,38 @@ struct MessagesCommand: ParsableCommand {
 
     struct Move: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Move the ready messages to another queue, also on another broker, or back to where they failed.")
+            abstract: "Move the ready messages to another queue, on any broker, or back to where they failed.")
 
-        @Argument var queue: String
+        @Argument(help: ArgumentHelp("The broker's addresses, then the queue.", valueName: "address-queue")) var words:
+            [String]
         @Option(
             help: ArgumentHelp(
-                "The queue that gets them; after a context's name and a colon, on that broker.",
+                "The target queue. Use CONTEXT:QUEUE for a queue on another broker.",
                 discussion: "Write :a:b for a queue a:b on this broker.", valueName: "[context:]queue"))
         var to: String?
         @Flag(help: "Send each message back to the queue in which it failed, instead of --to.") var toOrigin = false
-        @Option(help: ArgumentHelp("The target's vhost; by default its context's, or the source's.", valueName: "name"))
+        @Option(
+            help: ArgumentHelp(
+                "The target vhost; defaults to that of its context, or of the source.", valueName: "name"))
         var toVhost: String?
         @OptionGroup var options: Options
 
         func validate() throws {
-            if toOrigin == (to != nil) { throw ValidationError("name the target with either --to or --to-origin") }
+            if toOrigin == (to != nil) { throw ValidationError("specify the target with either --to or --to-origin") }
             if toOrigin, toVhost != nil {
                 throw ValidationError("--to-origin stays in the queue's vhost; leave --to-vhost out")
             }
         }
 
         func run() async throws {
+            let (options, names) = try options.reading(words, as: "QUEUE", 1...1)
+            let queue = names[0]
             guard let to else {
                 return try await options.run { MoveOrder(from: QueueID(vhost: $0, name: queue), to: .origin) }
             }
             let parts = to.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
             let (context, name) = (parts.count == 2 && !parts[0].isEmpty ? parts[0] : nil, parts[parts.count - 1])
-            if name.isEmpty { throw Failure("--to names no queue", .usage) }
+            if name.isEmpty { throw Failure("--to requires a queue name", .usage) }
             if context == nil, toVhost == nil, name === queue { throw Failure("--to must name another queue", .usage) }
             var other: RemoteTarget?
             if let context {
@@ -123,24 +137,34 @@ struct MessagesCommand: ParsableCommand {
     struct Options: ParsableArguments {
         static var log: ActionLog { .standard(environment: ProcessInfo.processInfo.environment) }
 
-        @Option(help: ArgumentHelp("The queue's vhost; by default the context's, or /.", valueName: "name"))
-        var vhost: String?
         @Option(
             help: ArgumentHelp(
-                "Only the messages that pass this filter.", discussion: MessageSelection.hint, valueName: "filter"))
+                "Only the messages that match this filter.", discussion: MessageSelection.hint, valueName: "filter"))
         var only = ""
         @Option(help: ArgumentHelp("At most this many messages.", valueName: "number")) var count: Int?
-        @Flag(help: "Do not ask.") var yes = false
+        @Flag(help: "Do not ask for confirmation.") var yes = false
         @Flag(help: "Keep no safety copy of messages that the broker could drop.") var noCopy = false
-        @Flag(help: "Also take messages that turn out to come from AMQP 1.0 or MQTT, which lose some fields.")
+        @Flag(help: "Include messages published over AMQP 1.0 or MQTT, although they lose some fields.")
         var allowConversion = false
         @Option(help: EndpointOptions.unlockHelp) var unlock: [String] = []
         @OptionGroup(title: "The broker") var remote: EndpointOptions
 
         func validate() throws {
             if !(1...MoveOrder.all).contains(count ?? 1) {
-                throw ValidationError("--count is from 1 to \(MoveOrder.all)")
+                throw ValidationError("--count must be from 1 to \(MoveOrder.all)")
             }
+        }
+
+        /// Takes the broker's addresses from the start of a command's arguments, and returns the rest: `count` words of the form `usage`.
+        func reading(_ words: [String], as usage: String, _ count: ClosedRange<Int>) throws -> (Options, [String]) {
+            let needsAddress = !remote.namesBroker && words.count > count.lowerBound
+            let addresses = max(words.count - count.upperBound, needsAddress ? 1 : 0)
+            guard count.contains(words.count - addresses) else {
+                throw Failure("give the arguments as ADDRESS \(usage)", .usage)
+            }
+            var options = self
+            options.remote = try remote.adding(Array(words.prefix(addresses)))
+            return (options, Array(words.dropFirst(addresses)))
         }
 
         /// Asks, carries out the order that `make` gives for the vhost, and prints the result. Without `--vhost`, that is
@@ -155,10 +179,10 @@ struct MessagesCommand: ParsableCommand {
                 throw Failure("--only: \(error.text)", .usage)
             }
             guard remote.namesBroker else {
-                throw Failure("name a broker: --connect localhost, or --context NAME", .usage)
+                throw Failure("specify a broker: its address, such as localhost, or --context NAME", .usage)
             }
             try await remote.withEndpoint { endpoint, target in
-                var order = make(vhost ?? preferred ?? target.context?.vhost ?? fallback)
+                var order = make(remote.vhost ?? preferred ?? target.context?.vhost ?? fallback)
                 (order.selection, order.count) = (selection, count ?? order.count)
                 order.allowsConversion = allowConversion
                 let brokers = [target] + (other.map { [$0] } ?? [])
@@ -206,14 +230,16 @@ struct MessagesCommand: ParsableCommand {
                 "\(place).", order.isLook ? "The messages must be read to find their origins." : order.summary,
             ]
             if case .file(let file) = order.source, file.firstLine == nil {
-                lines.append("If the same restore has stopped before, it goes on there; --from-line 1 does not.")
+                lines.append(
+                    "If this restore was interrupted, it resumes where it stopped. Use --from-line 1 to restart.")
             }
             for line in lines + notice.lines { Main.standardError(line.visible) }
             if yes { return }
             guard LoginPrompt.isAvailable else {
-                throw Failure("nothing was done; --yes goes on without a question", .no)
+                throw Failure("nothing was done; add --yes to proceed without confirmation", .no)
             }
-            Main.standardError(notice.risksLoss ? "Type the queue's name to go on: " : "Go on? [y/N] ", terminator: "")
+            Main.standardError(
+                notice.risksLoss ? "Type the queue's name to continue: " : "Continue? [y/N] ", terminator: "")
             let answer = readLine() ?? ""
             guard notice.risksLoss ? answer == order.from.name : ["y", "yes"].contains(answer.lowercased()) else {
                 throw Failure("no message was moved", .no)
@@ -266,7 +292,7 @@ struct MessagesCommand: ParsableCommand {
                     let rate = Int(Double(tally.moved) / ((.now - start) / .seconds(1)))
                     progress.show(
                         "\(tally.moved.counting("message")), \(rate.grouped)/s"
-                            + (tally.waitsFor.map { "; waits, \($0.visible)" } ?? ""))
+                            + (tally.waitsFor.map { "; waiting: \($0.visible)" } ?? ""))
                 }
                 let tally = try await Self.log.record(order, at: endpoint.address) {
                     defer { progress.end() }

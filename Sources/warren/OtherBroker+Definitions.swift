@@ -27,7 +27,7 @@ extension OtherBroker {
                 "the comparison", reason: "\(name) has no password; add password_command, password_file or password_env"
             )
         } catch ConfigurationError.insecure(let address) {
-            let reason = "\(address) would show the password to the network; use https, or a context that allows it"
+            let reason = "\(address) would send the password unencrypted; use https, or a context that allows it"
             throw .notBegun("the comparison", reason: reason)
         } catch {
             throw .notBegun("the comparison", reason: "\(error)")

@@ -15,10 +15,12 @@ struct PerfCommand: AsyncParsableCommand {
 
     static let configuration = CommandConfiguration(
         commandName: "perf",
-        abstract: "Load brokers side by side and measure them.",
+        abstract: "Load-test brokers and compare the results.",
         discussion: """
-            Several brokers are loaded in turn, round by round, so that all see the same machine. Each round uses \
-            queues of its own and fails when not as many are consumed as were published. Ctrl-c ends it and deletes them.
+            Several brokers are tested in turn, round by round, so that all run under the same conditions. \
+            Each round uses \
+            its own queues, and fails if the numbers of published and consumed messages differ. \
+            Ctrl-c stops the test and deletes the queues.
             """)
 
     @Option(name: .customLong("uri"), help: ArgumentHelp("AMQP URI; one for each broker.", valueName: "amqp-uri"))
@@ -26,56 +28,56 @@ struct PerfCommand: AsyncParsableCommand {
 
     @Option(
         name: .customLong("server-pid"),
-        help: "The broker's process on this machine, for its CPU time; in the order of the URIs.")
+        help: "Process ID of a local broker, to measure its CPU time; in the same order as the URIs.")
     var serverPIDs: [Int32] = []
 
-    @Option(help: "Connections that publish.")
+    @Option(help: "Number of publishing connections.")
     var publishers = 1
 
-    @Option(help: "Connections that consume; 0 only publishes.")
+    @Option(help: "Number of consuming connections; 0 means publish only.")
     var consumers = 1
 
-    @Option(help: "Queues: publishers take turns through all of them, every queue has a consumer.")
+    @Option(help: "Number of queues. Publishers cycle through all of them, and every queue has a consumer.")
     var queues = 1
 
     @Option(name: .customLong("queue-type"), help: "Type of the queues, such as quorum.")
     var queueType: String?
 
-    @Option(help: "Octets of a body.")
+    @Option(help: "Message body size in bytes.")
     var size = 100
 
-    @Flag(help: "Persistent messages in a durable queue.")
+    @Flag(help: "Publish persistent messages to a durable queue.")
     var persistent = false
 
-    @Option(help: ArgumentHelp("Publisher confirms, with so many outstanding at most.", valueName: "window"))
+    @Option(help: ArgumentHelp("Use publisher confirms, with at most this many outstanding.", valueName: "window"))
     var confirms = 0
 
-    @Option(help: ArgumentHelp("Publish in transactions of so many, one after the other.", valueName: "size"))
+    @Option(help: ArgumentHelp("Publish in consecutive transactions of this size.", valueName: "size"))
     var tx = 0
 
     @Option(
         name: .customLong("ack-batch"),
-        help: "Acknowledge by hand, so many at once; 0 is automatic acknowledgement.")
+        help: "Acknowledge manually in batches of this size; 0 means automatic acknowledgement.")
     var ackBatch = 0
 
-    @Option(help: "Most deliveries unacknowledged at once in each consumer; 0 means no limit.")
+    @Option(help: "Maximum unacknowledged deliveries per consumer; 0 means no limit.")
     var prefetch: UInt16 = 0
 
-    @Option(help: "Messages a second of each publisher, at even intervals; 0 means no limit.")
+    @Option(help: "Messages per second for each publisher, evenly spaced; 0 means no limit.")
     var rate = 0.0
 
     @Option(
         name: .customLong("consume-rate"),
         help: ArgumentHelp(
-            "Messages a second that each consumer acknowledges; 0 means no limit.",
-            discussion: "It lasts as long as publishing: what is left then comes as fast as it can.",
+            "Messages per second that each consumer acknowledges; 0 means no limit.",
+            discussion: "The limit applies until publishing ends. The rest is then consumed at full speed.",
             valueName: "rate"))
     var consumeRate = 0.0
 
-    @Option(help: "Seconds of each round.")
+    @Option(help: "Duration of each round in seconds.")
     var duration = 5.0
 
-    @Option(help: "Rounds; the table shows each broker's median.")
+    @Option(help: "Number of rounds; the table shows each broker's median.")
     var rounds = 3
 
     @Option(help: "text or json.")
@@ -105,12 +107,12 @@ struct PerfCommand: AsyncParsableCommand {
     func validate() throws {
         if let problem = plan.problem { throw ValidationError(problem) }
         if !(1...1000).contains(rounds) { throw ValidationError("--rounds \(rounds): use 1 to 1000") }
-        if serverPIDs.count > uris.count { throw ValidationError("there are more --server-pid than --uri") }
+        if serverPIDs.count > uris.count { throw ValidationError("--server-pid is given more often than --uri") }
     }
 
     func run() async throws {
         let brokers = try Failure.reading("--uri") { try AMQPURI.read(uris, allowsInsecure: true) }
-        let risk = "queues warren.perf.* may be left"
+        let risk = "queues warren.perf.* may be left behind"
         try show(
             await StopSignals.run(cleaningUpWithin: Self.deletionPatience, else: risk) { try await measure(brokers) })
     }

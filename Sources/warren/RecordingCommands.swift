@@ -13,15 +13,15 @@ struct RecordCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "record", abstract: "Write what the console sees to a file.",
         discussion: """
-            It runs until ctrl-c or SIGTERM, and prints each event. The file has gzip's format, JSON lines, and neither \
-            passwords nor message bodies. 'warren replay FILE' shows it.
+            It runs until ctrl-c or SIGTERM, and prints each event. The file is gzipped JSON Lines and contains no \
+            passwords or message bodies. View it with 'warren replay FILE'.
             """)
 
     @Argument(help: "The file to create.") var file: String
     @Argument(help: EndpointOptions.addressHelp) var addresses: [String] = []
     @OptionGroup var remote: EndpointOptions
 
-    @Option(help: ArgumentHelp("End when the file has this size.", valueName: "MB"))
+    @Option(help: ArgumentHelp("Stop when the file reaches this size.", valueName: "MB"))
     var limit = RecordingWriter.defaultLimit / 1_000_000
 
     @Flag(help: "Measure confirms through each node, with small quorum queues of its own.")
@@ -35,7 +35,7 @@ struct RecordCommand: AsyncParsableCommand {
 
     func run() async throws {
         guard let target = try await remote.adding(addresses).target() else {
-            throw Failure("name a broker after the file: its address, such as localhost, or --context NAME", .usage)
+            throw Failure("specify a broker after the file: its address, such as localhost, or --context NAME", .usage)
         }
         let broker = try target.broker(DisplayOptions.parse([]))
         if probe {
@@ -64,7 +64,7 @@ struct ReplayCommand: AsyncParsableCommand, ConsoleHost {
     static let configuration = CommandConfiguration(
         commandName: "replay", abstract: "Open the console on a recording, or report on it.")
 
-    @Argument(help: "A file of 'warren record', of --record, or of ctrl-w.") var file: String
+    @Argument(help: "A file written by 'warren record', --record or ctrl-w.") var file: String
     @Flag(help: "Print the incident as Markdown. The default without a terminal.") var report = false
     @OptionGroup var display: DisplayOptions
 

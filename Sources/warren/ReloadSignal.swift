@@ -13,9 +13,9 @@ final class ReloadSignal {
         source.setEventHandler { @Sendable in
             do {
                 try tls.reload()
-                log.tell(.info, "tls: read the files again; the certificate is valid until \(tls.expiry.text)")
+                log.tell(.info, "tls: reloaded the files; the certificate is valid until \(tls.expiry.text)")
             } catch {
-                log.tell(.error, "tls: keeps the old certificate, key and authorities: \(error)")
+                log.tell(.error, "tls: keeping the old certificate, key and authorities: \(error)")
             }
         }
         source.resume()

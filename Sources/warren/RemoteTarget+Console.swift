@@ -14,7 +14,7 @@ extension RemoteTarget {
         settings.lock = lock
         settings.isReadOnly = settings.isReadOnly || context?.isReadOnly == true
         settings.allowsCopies = context?.allowsCopies ?? true
-        settings.queues.vhost = context?.vhost
+        settings.queues.vhost = vhost
         settings.diagnosis.patience = display.patience ?? context?.patience ?? settings.diagnosis.patience
         settings.amqpAddress = amqp.describe
         let mover = MessageMover(fallback: ShovelMover(endpoints: endpoints), origin: origin, addresses: amqp.find)
@@ -28,7 +28,7 @@ extension RemoteTarget {
         var broker = ConsoleBroker(
             endpoints: endpoints, settings: settings, interval: display.interval ?? context?.refresh ?? .seconds(1),
             mover: mover, probe: probe,
-            drills: BrokerDrills(management: endpoints, vhost: context?.vhost, addresses: proven))
+            drills: BrokerDrills(management: endpoints, vhost: vhost, addresses: proven))
         broker.tunnel = tunnel
         return broker
     }

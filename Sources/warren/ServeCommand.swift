@@ -11,15 +11,17 @@ import WarrenTerminal
 struct ServeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "serve",
-        abstract: "Run the broker alone. Explains the broker's options.",
+        abstract: "Run only the broker. See its --help for options.",
         discussion: """
             It runs until SIGTERM or SIGINT. 'warren' and 'warren demo' take the same options for their brokers.
             Prints one line when it accepts connections: ready amqp=HOST:PORT http=HOST:PORT
             With --nodes 3 there are three of each, separated by commas. --metrics-port adds prometheus=HOST:PORT.
-            With --tls-certificate the line also has amqp/ssl=HOST:PORT https=HOST:PORT, and SIGHUP reads the TLS files again.
-            The HTTP port takes RabbitMQ's management API: 'warren HOST:PORT' opens the console on it.
-            User and password are guest/guest, from this machine alone; --user with --password-file adds an administrator who may do everything. What is durable is kept in --data, by default in
-            $XDG_STATE_HOME/warren/data, of a cluster of three in $XDG_STATE_HOME/warren/cluster-3.
+            With --tls-certificate the line also has amqp/ssl=HOST:PORT https=HOST:PORT, and SIGHUP \
+            reloads the TLS files.
+            The HTTP port serves RabbitMQ's management API: 'warren HOST:PORT' opens the console on it.
+            The default login is guest/guest, from this machine only. --user with --password-file adds an \
+            administrator with full permissions. Durable data is stored in --data, by default in
+            $XDG_STATE_HOME/warren/data, or in $XDG_STATE_HOME/warren/cluster-3 for a three-node cluster.
             """)
 
     @OptionGroup var broker: BrokerOptions
@@ -27,17 +29,19 @@ struct ServeCommand: AsyncParsableCommand {
 
     @Option(
         name: .customLong("log-level"),
-        help: "What is written to standard error: refused logins, closed connections, blocked publishers, elections.")
+        help: "What to log to standard error: refused logins, closed connections, blocked publishers, elections.")
     var logLevel = LogLevelOption.info
 
-    @Flag(name: .customLong("tls-only"), help: "Open no port without TLS.")
+    @Flag(name: .customLong("tls-only"), help: "Listen on TLS ports only.")
     var isTLSOnly = false
 
     func validate() throws {
         guard isTLSOnly else { return }
-        if broker.tls.certificate == nil { throw ValidationError("--tls-only needs --tls-certificate and --tls-key") }
+        if broker.tls.certificate == nil {
+            throw ValidationError("--tls-only requires --tls-certificate and --tls-key")
+        }
         if broker.amqpPort != nil || broker.httpPort != nil {
-            throw ValidationError("--tls-only opens no plain port: use --amqps-port and --https-port")
+            throw ValidationError("--tls-only does not open plain ports: use --amqps-port and --https-port")
         }
     }
 

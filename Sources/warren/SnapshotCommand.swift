@@ -1,4 +1,6 @@
 import ArgumentParser
+import Foundation
+import WarrenChanges
 import WarrenConfig
 import WarrenConsoleApp
 import WarrenManagementClient
@@ -14,11 +16,14 @@ struct SnapshotCommand: AsyncParsableCommand {
 
     static let configuration = CommandConfiguration(
         commandName: "snapshot",
-        abstract: "Print one look at a broker and exit.",
+        abstract: "Print a snapshot of a broker and exit.",
         discussion: """
-            It prints what --panel names and nothing else: as text the panel, as JSON its objects in the field names of RabbitMQ's \
-            HTTP API. Where the broker refuses or fails to give them, nothing is printed, and the exit code is 77 or 69. \
-            --panel contexts prints one line for each context of config.yaml, also for those that fail.
+            Prints only the panel selected with --panel. A list is printed as a plain table with all its rows, \
+            and any other panel as it appears on screen. With \
+            --format json, the panel's objects are printed with the field names of RabbitMQ's \
+            HTTP API. If the broker refuses the request or fails to answer, nothing is printed, \
+            and the exit code is 77 or 69. \
+            --panel contexts prints one line for each context in config.yaml, including those that fail.
             """)
 
     @Argument(help: EndpointOptions.addressHelp) var addresses: [String] = []
@@ -33,8 +38,9 @@ struct SnapshotCommand: AsyncParsableCommand {
         transform: Self.panel)
     var panel = PanelID.queues
 
-    @Option(help: ArgumentHelp("Columns and rows of the text.", valueName: "120x40"), transform: Self.size)
-    var size = ConsoleSession.snapshotSize
+    @Option(
+        help: ArgumentHelp("Draw the panel as on a screen of this size.", valueName: "120x40"), transform: Self.size)
+    var size: Size?
 
     private static let panels = PanelID.allCases.map(\.name)
 
@@ -55,25 +61,38 @@ struct SnapshotCommand: AsyncParsableCommand {
 
     func run() async throws {
         let display = try DisplayOptions.parse([])
-        let snapshot = try await panel == .contexts ? ofAllContexts(display) : ofOneBroker(display)
-        switch format {
-        case .text: print(snapshot.text)
-        case .json: print(try snapshot.json())
-        }
+        print(try await panel == .contexts ? written(ofAllContexts(display)) : ofOneBroker(display))
     }
 
-    private func ofOneBroker(_ display: DisplayOptions) async throws -> Snapshot {
+    private func written(_ snapshot: Snapshot) throws -> String {
+        format == .text ? snapshot.text : try snapshot.json()
+    }
+
+    private func ofOneBroker(_ display: DisplayOptions) async throws -> String {
         guard let target = try await remote.adding(addresses).target() else {
             throw Failure(
-                "snapshot needs an address, such as localhost, or --context NAME: a broker of its own would be empty",
+                "snapshot requires an address, such as localhost, or --context NAME: an embedded broker would be empty",
                 .usage)
         }
         var settings = try display.settings()
         settings.context = target.context.map(ContextLabel.init)
+        settings.queues.vhost = target.vhost
+        settings.actionLog = .standard(environment: ProcessInfo.processInfo.environment)
         let session = ConsoleSession(
             broker: ConsoleBroker(endpoints: target.endpoints, settings: settings), display: display)
         let taken = await Result {
-            try await session.snapshot(at: size, panel: panel, diagnoses: format == .text || panel == .diagnosis)
+            let isTable = format == .text && size == nil && panel.noun != nil
+            let snapshot = try await session.snapshot(
+                at: size ?? ConsoleSession.snapshotSize, panel: panel,
+                diagnoses: format == .text && !isTable || panel == .diagnosis)
+            let endpoint = target.endpoints.first { $0.address == snapshot.monitor.endpoint } ?? target.endpoints[0]
+            do throws(EndpointError) {
+                if isTable, let (lines, gap) = try await snapshot.table(from: endpoint) {
+                    gap.map(Main.warn)
+                    return lines.joined(separator: "\n")
+                }
+            } catch { throw error.failure }
+            return try written(snapshot)
         }
         for endpoint in target.endpoints { await endpoint.shutdown() }
         return try taken.get()
@@ -82,10 +101,11 @@ struct SnapshotCommand: AsyncParsableCommand {
     private func ofAllContexts(_ display: DisplayOptions) async throws -> Snapshot {
         guard try !remote.adding(addresses).namesBroker else {
             throw Failure(
-                "--panel contexts asks all contexts of config.yaml: leave out the address and --context", .usage)
+                "--panel contexts queries all contexts in config.yaml: leave out the address and --context", .usage)
         }
         let contexts = KnownContexts(display)
         return await Snapshot.contexts(
-            of: BrokerDirectory(open: contexts.open), settings: try contexts.boardSettings(), size: size)
+            of: BrokerDirectory(open: contexts.open), settings: try contexts.boardSettings(),
+            size: size ?? ConsoleSession.snapshotSize)
     }
 }

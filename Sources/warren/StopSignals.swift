@@ -55,7 +55,7 @@ final class StopSignals: @unchecked Sendable {
             }
             Task {
                 try await Task.sleep(for: .seconds(1))
-                Main.standardError("warren: cleaning up; with another ctrl-c, \(risk)")
+                Main.standardError("warren: cleaning up; if you press ctrl-c again, \(risk)")
                 try await Task.sleep(for: patience)
                 giveUp()
             }

@@ -9,7 +9,7 @@ struct TLSArguments: ParsableArguments {
     @Option(
         name: .customLong("tls-certificate"),
         help: ArgumentHelp(
-            "Open ports for AMQPS and HTTPS with this certificate (PEM; intermediate ones behind it).",
+            "Open ports for AMQPS and HTTPS with this certificate (PEM, followed by any intermediates).",
             valueName: "file"))
     var certificate: String?
 
@@ -23,44 +23,44 @@ struct TLSArguments: ParsableArguments {
 
     @Option(
         name: .customLong("tls-authorities"),
-        help: ArgumentHelp("Ask clients for a certificate that one of these authorities has signed.", valueName: "file")
+        help: ArgumentHelp("Ask clients for a certificate signed by one of these CAs.", valueName: "file")
     )
     var authorities: String?
 
-    @Flag(name: .customLong("tls-require-certificate"), help: "Refuse TLS clients that show no certificate.")
+    @Flag(name: .customLong("tls-require-certificate"), help: "Refuse TLS clients that do not present a certificate.")
     var requiresCertificate = false
 
     @Option(
         name: .customLong("tls-login"),
         help: ArgumentHelp(
-            "Offer SASL EXTERNAL: the part of a client's certificate that names its user; off by default.",
+            "Offer SASL EXTERNAL, with the user name from this part of the client certificate. Off by default.",
             valueName: "part"))
     var login: LoginOption?
 
     @Option(
         name: .customLong("amqps-port"),
-        help: ArgumentHelp("As --amqp-port, with TLS; by default 5671.", valueName: "port"))
+        help: ArgumentHelp("Like --amqp-port, for TLS; by default 5671.", valueName: "port"))
     var amqpsPort: Int?
 
     @Option(
         name: .customLong("https-port"),
-        help: ArgumentHelp("As --http-port, with TLS; by default 15671.", valueName: "port"))
+        help: ArgumentHelp("Like --http-port, for TLS; by default 15671.", valueName: "port"))
     var httpsPort: Int?
 
     func validate() throws {
         if (certificate == nil) != (key == nil) {
-            throw ValidationError("--tls-certificate and --tls-key belong together")
+            throw ValidationError("--tls-certificate and --tls-key must be used together")
         }
         let needCertificate = [
             ("--tls-passphrase-file", passphraseFile != nil), ("--tls-authorities", authorities != nil),
             ("--amqps-port", amqpsPort != nil), ("--https-port", httpsPort != nil),
         ]
         for (name, isGiven) in needCertificate where isGiven && certificate == nil {
-            throw ValidationError("\(name) needs --tls-certificate and --tls-key")
+            throw ValidationError("\(name) requires --tls-certificate and --tls-key")
         }
         for (name, isGiven) in [("--tls-require-certificate", requiresCertificate), ("--tls-login", login != nil)]
         where isGiven && authorities == nil {
-            throw ValidationError("\(name) needs --tls-authorities, which says who may sign the clients' certificates")
+            throw ValidationError("\(name) requires --tls-authorities, the CAs that may sign client certificates")
         }
     }
 
@@ -79,7 +79,7 @@ struct TLSArguments: ParsableArguments {
             throw Failure(error.description, .usage)
         }
         if tls.expiry.isOver {
-            log?.tell(.error, "tls: the certificate in \(certificate) has expired at \(tls.expiry.text)")
+            log?.tell(.error, "tls: the certificate in \(certificate) expired at \(tls.expiry.text)")
         }
         return tls
     }

@@ -12,7 +12,7 @@ struct WarrenCommand: AsyncParsableCommand {
             warren localhost                    the RabbitMQ on this machine
             warren mq.example:15671 --user ops  another machine, over HTTPS
             warren --context production         a broker that you have saved
-            warren                              an empty broker of its own
+            warren                              an empty embedded broker
             """,
         version: "warren \(NodeConfiguration.version)",
         subcommands: [

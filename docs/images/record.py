@@ -70,7 +70,7 @@ class Demo:
 
     def focus(self):
         """The tour's line, the open panel, the selected row or field, the choices and the focused button."""
-        return re.findall(r"Tour.*|\d\[\w+\]|│>[✖▲ ]*\S+|‹ .*? ›|\[ \w+ \]", self.tmux("capture-pane", "-p"))
+        return re.findall(r"Tour.*|\d+ marked|\d\[\w+\]|│>[✖▲ ]*\S+|‹ .*? ›|\[ \w+ \]", self.tmux("capture-pane", "-p"))
 
     def still(self):
         """The screen in the larger terminal."""
@@ -104,10 +104,10 @@ def record(demo):
         while (line := demo.wait_for(r"Tour (?:done|\d/6: .*:tour)")[0]).startswith(f"Tour {number}/"):
             if time.monotonic() > end:
                 sys.exit(f"The tour stays at this step: {line}")
-            if move := re.search(r": (?:press (\S+)|type a name)", line):
+            if move := re.search(r": (?:press (\S+)|type (\S+))", line):
                 key = move[1]
                 frames.append((demo.capture(), 0.35 if key in TMUX_KEYS else 1.6 if key == "y" else 1.1))
-                demo.press(key or "gift-cards")
+                demo.press(key or move[2])
             else:
                 time.sleep(0.2)
         time.sleep(2)
@@ -128,9 +128,10 @@ def record(demo):
     watch(5)
     for number in range(1, 7):
         take_step(number)
-    # The status message of the restart covers a border for five seconds.
-    time.sleep(2)
-    stills["failover"] = demo.still()
+        if number == 2:
+            # The status message of the restart covers a border for five seconds.
+            time.sleep(2)
+            stills["failover"] = demo.still()
     demo.press("1")
     time.sleep(6)
     watch(4, shown=1)

@@ -81,12 +81,12 @@ package struct AMQPURI: Hashable, Sendable, CustomStringConvertible {
     private mutating func apply(_ name: String, _ value: String) throws(ClientError) {
         switch name {
         case "auth_mechanism":
-            guard ["plain", "external"].contains(value) else { throw .badURI("auth_mechanism is plain or external") }
+            guard ["plain", "external"].contains(value) else { throw .badURI("auth_mechanism: use plain or external") }
             hasExternalLogin = value == "external"
         // Accepted but ignored: the code that opens the connection sets these.
         case "heartbeat", "connection_timeout", "channel_max": break
         case "cacertfile", "certfile", "keyfile", "verify", "server_name_indication":
-            guard var tls else { throw .badURI("\(name) needs amqps://") }
+            guard var tls else { throw .badURI("\(name) requires amqps://") }
             switch name {
             case "cacertfile": tls.authorities = value
             case "certfile": tls.certificate = value
@@ -94,13 +94,13 @@ package struct AMQPURI: Hashable, Sendable, CustomStringConvertible {
             case "server_name_indication": tls.serverName = value
             default:
                 guard ["verify_peer", "verify_none"].contains(value) else {
-                    throw .badURI("verify is verify_peer or verify_none")
+                    throw .badURI("verify must be verify_peer or verify_none")
                 }
                 tls.verifies = value == "verify_peer"
             }
             self.tls = tls
         default:
-            throw .badURI("'\(name)' is none of RabbitMQ's URI query parameters")
+            throw .badURI("'\(name)' is not one of RabbitMQ's URI query parameters")
         }
     }
 

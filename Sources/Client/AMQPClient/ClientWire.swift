@@ -114,7 +114,7 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
             // If this event loop itself was stalled, received bytes may still be unread.
             if now - lookedAt > half * 2 || !isReading { heardAt = now }
             lookedAt = now
-            if now - heardAt > half * 4 { return end(.unreachable("\(uri): nothing is heard of it")) }
+            if now - heardAt > half * 4 { return end(.unreachable("\(uri): missed heartbeats")) }
             if !hasSpoken {
                 outbound.writeHeartbeat()
                 flush()

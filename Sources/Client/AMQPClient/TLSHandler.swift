@@ -38,13 +38,13 @@ extension AMQPURI.TLS {
                     : channel.eventLoop.makeFailedFuture(NIOSSLExtraError.failedToValidateHostname)
             }
         } catch {
-            throw .badTLS("certfile and keyfile do not go together, or '\(name)' is no host name: \(error)")
+            throw .badTLS("certfile and keyfile do not match, or '\(name)' is not a host name: \(error)")
         }
     }
 
     private func certificates(in file: String, _ what: String) throws(ClientError) -> [NIOSSLCertificate] {
         let found = try read(file, what) { try NIOSSLCertificate.fromPEMFile(file) }
-        guard !found.isEmpty else { throw .badTLS("\(what) \(file) holds no certificate") }
+        guard !found.isEmpty else { throw .badTLS("\(what) \(file) contains no certificate") }
         return found
     }
 
@@ -63,8 +63,8 @@ extension ClientError {
                 let text = "\(reason)"
                 self = .unreachable(
                     text.contains("CERTIFICATE_VERIFY_FAILED")
-                        ? "no authority that is known signed the broker's certificate; name its authority with cacertfile"
-                        : "there is no TLS: \(text)")
+                        ? "the broker's certificate is not signed by a known CA; specify its CA with cacertfile"
+                        : "the TLS handshake failed: \(text)")
             case .uncleanShutdown: self = .disconnected
             default: self = .unreachable("TLS: \(error)")
             }

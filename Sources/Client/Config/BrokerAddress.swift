@@ -62,13 +62,13 @@ extension BrokerAddress {
         }
         guard !text.contains("@") else {
             throw Invalid(
-                description: "an address has no login; name the user with --user, and Warren asks for the password")
+                description: "an address cannot contain a login; use --user, and Warren asks for the password")
         }
         let (host, port) = try Self.split(authority)
         guard text.dropFirst(authority.count).allSatisfy({ $0 == "/" }) else {
             throw Invalid(
                 description:
-                    "a path needs a whole URL, such as https://\(authority)/rabbitmq; otherwise write only \(authority)"
+                    "a path requires a full URL, such as https://\(authority)/rabbitmq; otherwise use only \(authority)"
             )
         }
         if let port, Self.amqpPorts.contains(port) {
@@ -111,7 +111,7 @@ extension BrokerAddress {
                 throw Invalid(description: "write HOST:PORT, and an IPv6 address in brackets, such as [::1]:15672")
             }
         } else if host.isEmpty || !host.allSatisfy({ $0.isLetter || $0.isNumber || ".-_".contains($0) }) {
-            throw Invalid(description: "the host is missing or has a wrong character; write one such as mq.example")
+            throw Invalid(description: "the host is missing or has an invalid character; use one such as mq.example")
         }
         let rest = authority.dropFirst(host.count)
         guard !rest.isEmpty else { return (host, nil) }

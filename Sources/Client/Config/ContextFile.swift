@@ -91,7 +91,7 @@ package struct ContextFile: Sendable {
             contexts.append(try reader.context(named: field.name, node: field.key, mode: mode))
         }
         guard contexts.count <= maxContexts else {
-            throw yaml.error(list, "contexts", "at most \(maxContexts) contexts are possible")
+            throw yaml.error(list, "contexts", "at most \(maxContexts) contexts are allowed")
         }
         for case .environment(let name)? in contexts.flatMap({ [$0.password, $0.token] }) {
             notify.secretVariables.insert(name)
@@ -107,7 +107,7 @@ package struct ContextFile: Sendable {
         throw FileError(
             file: file,
             reason: "there is no context '\(name)'"
-                + (names.isEmpty ? "; the file has no contexts" : "; there are \(names)"))
+                + (names.isEmpty ? "; the file has no contexts" : "; the contexts are \(names)"))
     }
 }
 
@@ -167,7 +167,7 @@ private struct ContextReader {
     private func text(_ field: String) throws(FileError) -> String? {
         guard let node = given[field] else { return nil }
         guard let text = node.scalar?.string, !text.isEmpty else {
-            throw yaml.error(node, "\(path).\(field)", "a text is expected")
+            throw yaml.error(node, "\(path).\(field)", "a string is expected")
         }
         return text
     }
@@ -192,7 +192,7 @@ private struct ContextReader {
     private func checkLogin() throws(FileError) {
         let named = Self.secretFields.filter { given[$0] != nil }
         if named.count > 1, let node = given[named[0]] {
-            throw yaml.error(node, "\(path).\(named[0])", "only one of \(named.joined(separator: ", ")) is possible")
+            throw yaml.error(node, "\(path).\(named[0])", "only one of \(named.joined(separator: ", ")) is allowed")
         }
         if named.first?.hasPrefix("token") == true, let node = given["user"] {
             throw yaml.error(node, path + ".user", "leave it out: the broker takes the user from the token")
@@ -243,7 +243,7 @@ private struct ContextReader {
         }
         // The address is shown and logged, and others may read the file: no password may be in an address.
         guard parts.user == nil, parts.password == nil else {
-            throw yaml.error(node, "\(path).\(field)", "no user or password here; use 'user' and 'password_file'")
+            throw yaml.error(node, "\(path).\(field)", "remove the login; use 'user' and 'password_file'")
         }
     }
 
@@ -268,7 +268,7 @@ private struct ContextReader {
         guard mode & 0o077 != 0, let node = given[field] else { return }
         let octal = String(mode & 0o777, radix: 8)
         throw yaml.error(
-            node, "\(path).\(field)", "others may read this file (mode \(octal)); make it 600, or \(advice)")
+            node, "\(path).\(field)", "other users can read this file (mode \(octal)); make it 600, or \(advice)")
     }
 
     private func proxies(mode: Int) throws(FileError) -> ProxyRules {
@@ -280,7 +280,7 @@ private struct ContextReader {
         }
         let proxy: ProxyServer
         do { proxy = try ProxyServer(text) } catch { throw yaml.error(node, path + ".proxy", error.description) }
-        if proxy.login != nil { try checkPrivate(mode, "proxy", otherwise: "name the proxy in HTTPS_PROXY") }
+        if proxy.login != nil { try checkPrivate(mode, "proxy", otherwise: "set the proxy in HTTPS_PROXY") }
         return .always(proxy)
     }
 

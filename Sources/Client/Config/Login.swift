@@ -18,6 +18,6 @@ package struct PasswordMissing: Error, CustomStringConvertible {
     package init(user: String) { self.user = user }
 
     package var description: String {
-        "no password for user '\(user)', and no terminal to ask at; set WARREN_PASSWORD, or use --password-file"
+        "no password for user '\(user)', and no terminal to prompt on; set WARREN_PASSWORD, or use --password-file"
     }
 }

@@ -23,7 +23,7 @@ package enum LoginPrompt {
             guard let typed = line(after: "User at \(place): ") else { return nil }
             user = typed.trimmingCharacters(in: .whitespaces)
         }
-        return withoutEcho { line(after: "Password of \(user) at \(place): ") }.map { Login(user: user, password: $0) }
+        return withoutEcho { line(after: "Password for \(user) at \(place): ") }.map { Login(user: user, password: $0) }
     }
 
     /// Reads byte by byte: a buffer would take keys that are meant for the console.

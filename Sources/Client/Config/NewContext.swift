@@ -25,7 +25,7 @@ package struct NewContext: Hashable, Sendable {
     /// - Throws: If the file has an error or a context of this name, or cannot be written.
     package func save(environment: [String: String]) throws(FileError) -> String {
         guard let named = YAMLFile.folder(environment)?.appending(path: "config.yaml") else {
-            throw FileError(reason: "there is no folder for config.yaml; set HOME")
+            throw FileError(reason: "there is no directory for config.yaml; set HOME")
         }
         // The file may be a link into a repository of dotfiles.
         let file = named.resolvingSymlinksInPath()
@@ -47,12 +47,12 @@ package struct NewContext: Hashable, Sendable {
     func added(to text: String, file: URL) throws(FileError) -> String {
         let before = try parse(text, file)
         guard !before.contexts.contains(where: { $0.name == name }) else {
-            throw FileError(file: before.file, reason: "there is a context '\(name)' already; choose another name")
+            throw FileError(file: before.file, reason: "the context '\(name)' already exists; choose another name")
         }
         let changed = inserted(into: text, root: try YAMLFile(text, name: before.file).root?.mapping)
         guard let after = try? parse(changed, file), after.notify == before.notify,
             after.contexts.filter({ $0.name != name }) == before.contexts, after.contexts.count > before.contexts.count
-        else { throw FileError(file: before.file, reason: "Warren cannot add to this layout; add the context by hand") }
+        else { throw FileError(file: before.file, reason: "Warren cannot edit this layout; add the context by hand") }
         return changed
     }
 

@@ -105,7 +105,7 @@ package final class Tunnel: Sendable {
         // Otherwise the password would go to the other program, and the console would show it under this context's name.
         if let taken = ports.all.first(where: \.isOpen) {
             throw Failure(
-                description: "the tunnel's port \(taken) is taken; end the program that listens there, or choose "
+                description: "the tunnel's port \(taken) is in use; stop the program that listens there, or choose "
                     + "another port in the context's address and tunnel_command")
         }
         let (process, deadline) = (TunnelProcess(command), ContinuousClock.now + Self.startLimit)
@@ -125,7 +125,7 @@ package final class Tunnel: Sendable {
         }
         throw Failure(
             description: "the tunnel command \(await process.end.value); it must open \(awaited), keep running, and "
-                + "ask no question")
+                + "not prompt for input")
     }
 }
 

@@ -73,7 +73,7 @@ package struct UserCommand: Sendable {
         }
         let result = await running.result
         timer.cancel()
-        if running.isCancelled { throw Failure(reason: "it did not end within \(limitText)") }
+        if running.isCancelled { throw Failure(reason: "it did not finish within \(limitText)") }
         switch result {
         case .success((.exited(0), let output)): return output
         // POSIX, Shell Command Language §2.8.2.

@@ -57,7 +57,7 @@ package actor BearerToken {
         var dueAt = -Double.infinity
         do {
             let token = try await fetch()
-            result = .failure(.notBegun("the login", reason: "the token is not one word of ASCII letters and signs"))
+            result = .failure(.notBegun("the login", reason: "the token must be printable ASCII without spaces"))
             // A line end in a token would end the field of the HTTP request.
             if !token.isEmpty, token.utf8.allSatisfy({ (0x21...0x7E).contains($0) }) {
                 result = .success(token)

@@ -23,11 +23,11 @@ extension ConfigurationError: CustomStringConvertible {
         case .notAnAddress:
             "this is not a management address; give one such as http://localhost:15672 or https://mq.example"
         case .notAMetricsAddress:
-            "this is not a metrics address; give one such as http://mq.example:15692, without a user, or only 'off'"
+            "this is not a metrics address; give one such as http://mq.example:15692, without a user, or use 'off'"
         case .passwordMissing(let user):
             "no password for user '\(user)'; set \(Credentials.passwordVariable)"
         case .insecure(let address):
-            "\(address) is plain http to another machine, which would show the password to the network; "
+            "\(address) is plain http to another machine, which would send the password unencrypted; "
                 + "use https, or allow it with --insecure"
         case .unreadable(let file):
             "\(file) cannot be read; give a PEM file, and a key without a passphrase"

@@ -7,36 +7,45 @@ extension RemoteEndpoint: HistoryKeeping {
         let (path, series) =
             switch subject {
             case .overview: ("/api/overview", ["lengths", "msg_rates"])
-            case .queue(let id): (Self.path("queues", id), ["lengths", "msg_rates"])
+            case .queue(let id), .queueHour(let id): (Self.path("queues", id), ["lengths", "msg_rates"])
             case .exchange(let id): (Self.path("exchanges", id), ["msg_rates"])
             case .connection(let name): ("/api/connections/\(name.percentEncoded)", ["data_rates"])
             case .channel(let name): ("/api/channels/\(name.percentEncoded)", ["msg_rates"])
             case .node(let name): ("/api/nodes/\(name.percentEncoded)", ["node_stats"])
             }
-        let query = series.map { "\($0)_age=\(KeptSample.span)&\($0)_incr=\(KeptSample.step)" }.joined(separator: "&")
-        return KeptSample.all(in: try await get("\(path)?\(query)", "the history", tag: "management"))
+        func read(span: Int, step: Int) async throws(EndpointError) -> [KeptSample] {
+            let query = series.map { "\($0)_age=\(span)&\($0)_incr=\(step)" }.joined(separator: "&")
+            return KeptSample.all(
+                in: try await get("\(path)?\(query)", "the history", tag: "management"), span: span, step: step)
+        }
+        guard subject == .overview || subject == subject.queue.map(ChartSubject.queueHour) else {
+            return try await read(span: 65, step: 5)
+        }
+        // By default RabbitMQ keeps a sample every 5 s for ten minutes, and one a minute for an hour
+        // (https://www.rabbitmq.com/docs/management#sample-retention). Asked for 605 s, 4.3 answers from the second
+        // series, so that each minute looks like one burst.
+        let recent = try await read(span: 600, step: 5)
+        return try await read(span: 3_600, step: 60).filter { $0.age > recent.first?.age ?? .zero } + recent
     }
 }
 
 extension KeptSample {
-    /// Seconds between two samples: the default of both brokers.
-    fileprivate static let step = 5
-    /// Seconds that are asked for: a minute, and one sample before it for the first rate.
-    fileprivate static let span = 65
+    /// The seconds between the values in a log of LavinMQ.
+    private static let logStep = 5
 
     /// The samples in the answer about one object, oldest first.
     ///
     /// RabbitMQ gives `samples` of levels and counters, newest first, with the time of its own clock. That clock may
     /// differ from this one, so the newest sample counts as now. LavinMQ gives a `log` of levels and rates, oldest
     /// first, without times.
-    static func all(in answer: JSONValue) -> [KeptSample] {
+    static func all(in answer: JSONValue, span: Int = 65, step: Int = 5) -> [KeptSample] {
         let parts = [answer, answer["message_stats"], answer["queue_totals"]].compactMap { $0 }
         var stamped: [(figure: Figure, samples: [(time: Double, value: Double)])] = []
         var bySteps = [[Figure: Double]](repeating: [:], count: span / step)
         for figure in Figure.allCases {
             let details = parts.compactMap { $0[figure.rawValue + "_details"] }.first
             let log = details?["log"] ?? parts.compactMap { $0[figure.rawValue + "_log"] }.first
-            for (steps, value) in zip(bySteps.indices, (log?.items ?? []).reversed()) {
+            for (steps, value) in zip(bySteps.indices, (log?.items ?? []).reversed()) where step == logStep {
                 bySteps[steps][figure] = value.figure
             }
             let samples = (details?["samples"]?.items ?? []).compactMap { sample in

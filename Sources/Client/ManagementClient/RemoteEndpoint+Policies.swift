@@ -17,7 +17,7 @@ extension RemoteEndpoint {
         let scope = vhost.map { "/" + $0.percentEncoded } ?? ""
         let policies: [PolicyInfo]
         do throws(EndpointError) {
-            policies = try await get("/api/operator-policies\(scope)", "the operator's policies", tag: "management")
+            policies = try await get("/api/operator-policies\(scope)", "the operator policies", tag: "management")
         } catch .notFound {
             return []
         }

@@ -88,7 +88,7 @@ extension RemoteEndpoint {
         guard users.count <= Self.maxUsers else {
             throw .refused(
                 "the list of connections",
-                reason: "its statistics are off, and its \(users.count) users are too many to ask for one by one")
+                reason: "its statistics are off, and its \(users.count) users are too many to query one by one")
         }
         var connections: [ConnectionInfo] = []
         for user in users { connections += try await self.connections(ofUser: user.name) }

@@ -84,10 +84,10 @@ package final class RemoteEndpoint: Inspecting, Administering {
         do throws(EndpointError) {
             let overview = try await overview()
             if overview.namesBroker { return overview }
-            reason = "it answers with something else"
+            reason = "the response is not from a broker"
         } catch {
             switch error {
-            case .notFound: reason = "a web server answers, which has no /api/overview"
+            case .notFound: reason = "the web server there has no /api/overview"
             case .refused(_, let text): reason = text
             case .malformed(let what): reason = what
             case .server(300..<400, let text): reason = text

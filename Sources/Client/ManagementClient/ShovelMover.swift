@@ -32,7 +32,7 @@ package struct ShovelMover: MessageMoving {
     ) async throws(EndpointError) -> MoveTally {
         guard case .queue(let target) = order.target, order.source == .queue, !order.holdsMessages else {
             // To an exchange, a shovel would drop unroutable messages.
-            throw .notBegun("the move", reason: "a shovel only moves all messages, and only to a queue")
+            throw .notBegun("the move", reason: "a shovel can only move all messages, and only to a queue")
         }
         if let reason = try await MovePlan.read(order, at: endpoint).obstacleToShovel {
             throw .notBegun("the move", reason: reason)
@@ -81,7 +81,7 @@ extension RemoteEndpoint {
                 tally.unsure = MoveOrder.window
             }
         } catch {
-            tally.problem = "\(error.message); the shovel goes on by itself"
+            tally.problem = "\(error.message); the shovel keeps running"
         }
         return tally
     }
@@ -101,7 +101,7 @@ extension RemoteEndpoint {
             if clock.now - movedAt > patience {
                 try await remove(path)
                 tally.unsure = MoveOrder.window
-                tally.problem = "the queue has not become shorter for a minute; the broker's log may say why"
+                tally.problem = "the queue has not shrunk for a minute; the broker's log may say why"
                 return
             }
             do { try await Task.sleep(for: interval) } catch { throw .cancelled }
@@ -129,7 +129,7 @@ extension RemoteEndpoint {
     private func remove(_ path: String) async throws(EndpointError) {
         do throws(EndpointError) {
             try await sendAnyway(
-                Transport.Request(method: .DELETE, path: path, resource: "the shovel", doing: "ending"))
+                Transport.Request(method: .DELETE, path: path, resource: "the shovel", doing: "stopping"))
         } catch .notFound {
             // The shovel has finished and deleted itself.
         }

@@ -91,9 +91,9 @@ extension Transport {
         let text = String(describing: error)
         if text.contains("WRONG_VERSION_NUMBER") { return "it does not speak TLS on that port" }
         if text.contains("CERTIFICATE_VERIFY_FAILED") { return EndpointError.untrusted }
-        if text.contains("ALERT_CERTIFICATE_REQUIRED") { return "it requires a certificate of the client" }
+        if text.contains("ALERT_CERTIFICATE_REQUIRED") { return "it requires a client certificate" }
         if text.contains("ALERT_UNKNOWN_CA") { return "it does not trust the client's certificate" }
-        if text.contains("failedToLoadPrivateKey") { return "the client's key does not fit its certificate" }
+        if text.contains("failedToLoadPrivateKey") { return "the client's key does not match its certificate" }
         if text.contains("failedToValidateHostname") { return "its certificate is for another host" }
         return "the TLS handshake failed"
     }
@@ -144,6 +144,6 @@ extension Transport {
         if parts.scheme == "http", parts.port == nil { parts.port = 80 }
         let place = (parts.string ?? "another address").prefix(RemoteLimits.maxReasonLength)
         let base = place.hasSuffix(path) ? String(place.dropLast(path.count)) : "that address"
-        return "it redirects to \(place); give \(base) if it is right"
+        return "it redirects to \(place); use \(base) if that is correct"
     }
 }

@@ -202,7 +202,7 @@ extension DecodingError {
     fileprivate var place: String {
         let (problem, context): (String, Context) =
             switch self {
-            case .typeMismatch(_, let context): ("a value of another type", context)
+            case .typeMismatch(_, let context): ("a value of the wrong type", context)
             case .valueNotFound(_, let context): ("no value", context)
             case .keyNotFound(let key, let context): ("no '\(key.stringValue)'", context)
             case .dataCorrupted(let context): ("not JSON, or cut off", context)

@@ -98,12 +98,12 @@ package struct AMQPAddresses: Sendable {
         }
         guard let plain else {
             throw .refused(
-                "AMQP at \(host)", reason: "it names no listener to this user; name its address with --amqp")
+                "AMQP at \(host)", reason: "it does not report its listeners to this user; use --amqp with its address")
         }
         guard isPrivate || allowsInsecure else {
             throw .refused(
                 "AMQP at \(host)",
-                reason: "its listener is not encrypted; name an amqps:// address with --amqp, or use --insecure")
+                reason: "its listener is not encrypted; specify an amqps:// address with --amqp, or use --insecure")
         }
         return uri(plain, nil)
     }
@@ -113,7 +113,7 @@ extension AMQPURI {
     private struct Unencrypted: Error, CustomStringConvertible {
         let address: AMQPURI
         var description: String {
-            "\(address) is not encrypted, which would show the password to the network; use amqps, or allow it with "
+            "\(address) is not encrypted, which would expose the password; use amqps, or allow it with "
                 + "--insecure"
         }
     }

@@ -12,7 +12,7 @@ struct BrokerProof {
     struct Unproven: Error {
         let reason: String
 
-        init(_ finding: String) { reason = finding + "; name the right address with --amqp" }
+        init(_ finding: String) { reason = finding + "; specify the right address with --amqp" }
     }
 
     private enum Verdict: Equatable {
@@ -75,13 +75,13 @@ struct BrokerProof {
             throw Unproven("AMQP at \(uri) may be another broker (\(reason))")
         case .other:
             await connection.close()
-            throw Unproven("AMQP at \(uri) is another broker than \(endpoint.address)")
+            throw Unproven("AMQP at \(uri) is not the same broker as \(endpoint.address)")
         }
     }
 
     /// Declares an exclusive queue, looks for it through management, and deletes it.
     private func findQueue(_ name: String, through connection: ClientConnection, in vhost: String) async -> Verdict {
-        guard mayDeclare else { return .unknown("no queue may be declared") }
+        guard mayDeclare else { return .unknown("declaring a queue is not allowed") }
         do throws(ClientError) {
             let channel = try await connection.openChannel()
             try await channel.call(
@@ -102,9 +102,9 @@ struct BrokerProof {
 
     /// Looks for the connection's name through management.
     private func findConnection(_ name: String, to uri: AMQPURI) async -> Verdict {
-        guard overview?.statisticsDisabled != true else { return .unknown("management lists no connections") }
+        guard overview?.statisticsDisabled != true else { return .unknown("the broker does not list connections") }
         if let user = try? await endpoint.capabilities().user, !user.has(.monitoring), user.name != uri.user {
-            return .unknown("management lists only the connections of \(user.name)")
+            return .unknown("the management API lists only the connections of \(user.name)")
         }
         return await search(for: Self.connectionPatience) { () async throws(EndpointError) in
             try await endpoint.everyConnection(vhost: uri.virtualHost)

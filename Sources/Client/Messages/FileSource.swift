@@ -29,6 +29,10 @@ final class FileSource: MoveSource, @unchecked Sendable {
     private var notedLine: Int
     private var isAtEnd = false
     private var damage: String?
+    /// Nil unless the messages exist only in this file.
+    private var taken: TakenFile?
+    /// The line at which its marker was last written.
+    private var markedLine = 0
 
     /// `target` names the broker.
     init(_ file: RestoreFile, _ order: MoveOrder, target: String) throws(MessageFileError) {
@@ -36,13 +40,15 @@ final class FileSource: MoveSource, @unchecked Sendable {
         let notes = RestoreNotes(file, identity: reader.identity, order, on: target)
         (self.notes, notePath) = (notes, notes.progressPath)
         FileManager.default.createPrivateDirectory(file.notes)
-        let noted = notes.nextLine
+        taken = TakenFile(path: file.path)
+        // The marker of a taken file says which lines are still to be restored.
+        let noted = taken == nil ? notes.nextLine : nil
         firstLine = max(1, file.firstLine ?? noted ?? 1)
         (lastLine, notedLine) = (firstLine - 1, noted ?? 0)
         try reader.skip(to: firstLine)
         note = Foundation.open(notePath, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
         guard note >= 0 else { throw MessageFileError(cannot: "write", notePath) }
-        guard flock(note, LOCK_EX | LOCK_NB) == 0 else { throw MessageFileError("the same restore runs already") }
+        guard flock(note, LOCK_EX | LOCK_NB) == 0 else { throw MessageFileError("the same restore is already running") }
     }
 
     deinit { close(note) }
@@ -70,6 +76,13 @@ final class FileSource: MoveSource, @unchecked Sendable {
             return MessageFileError(cannot: "write", notePath).description
         }
         notedLine = nextLine
+        return nextLine - markedLine >= MoveOrder.window ? saveMarker() : nil
+    }
+
+    /// Returns why the marker could not be written.
+    private func saveMarker() -> String? {
+        markedLine = nextLine
+        do throws(MessageFileError) { try taken?.save() } catch { return error.description }
         return nil
     }
 
@@ -78,27 +91,29 @@ final class FileSource: MoveSource, @unchecked Sendable {
             isAtEnd = true
             return nil
         }
+        if taken?.restored.contains(reader.line) == true { return nil }
         let saved = message.queue
         if saved != QueueID(vhost: file.savedVhost ?? saved.vhost, name: file.savedQueue ?? saved.name) {
             throw MessageFileError(
                 "line \(reader.line) was saved from another queue, \(saved.name) in vhost \(saved.vhost); "
-                    + "go on with --from-line \(reader.line)")
+                    + "continue with --from-line \(reader.line)")
         }
         if lastLine < firstLine { try notes.recordRestore() }
-        var header = WireWriter()
-        header.write(UInt32(BasicPublish.id.classID) << 16)
-        header.write(UInt64(message.body.count))
-        message.properties.withUnsafeBytes { header.write($0) }
+
         lastLine = reader.line
         open.append(lastLine)
         return KeptDelivery(
             tag: UInt64(lastLine), exchange: message.exchange, routingKey: message.key,
-            header: Array(header.bytes), body: message.body)
+            header: message.contentHeader, body: message.body)
     }
 
     func acknowledge(_ tag: UInt64, multiple: Bool) {
-        while multiple, let first = open.first, first <= tag { open.removeFirst() }
+        while multiple, let first = open.first, first <= tag {
+            open.removeFirst()
+            taken?.restored.insert(first)
+        }
         guard !multiple else { return }
+        taken?.restored.insert(Int(tag))
         passOver(tag)
         ahead = open.isEmpty ? [] : ahead.drop { $0 < nextLine } + [Int(tag)]
     }
@@ -112,12 +127,12 @@ final class FileSource: MoveSource, @unchecked Sendable {
     }
 
     func finish(_ tally: inout MoveTally) {
-        let noteProblem = noteProgress()
+        let noteProblem = noteProgress() ?? saveMarker()
         (tally.firstLine, tally.problem) = (firstLine, tally.problem ?? damage ?? noteProblem)
         if isAtEnd, open.isEmpty { unlink(notePath) }
         if !isExhausted || !open.isEmpty { tally.nextLine = nextLine }
         // The next restore publishes these again.
-        tally.unsure += ahead.count { $0 > nextLine }
+        if taken == nil { tally.unsure += ahead.count { $0 > nextLine } }
         close(note)
         note = -1
     }

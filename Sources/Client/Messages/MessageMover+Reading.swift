@@ -21,6 +21,10 @@ extension MessageMover: MessageReading {
             return try await connect("the reading", to: id, at: endpoint, isStream: false) {
                 try await QueueHold(plan, on: $0, mover: self)
             }
+        case .file(let path, _, let selection):
+            do { return try FileSearch(path: path, only: selection) } catch {
+                throw .notBegun("reading", reason: error.description)
+            }
         case .stream(let id, let start):
             // Any other queue would ignore the offset, and delete the messages that are acknowledged.
             guard try await endpoint.queue(vhost: id.vhost, name: id.name).type == .stream else {
@@ -59,7 +63,7 @@ extension MessageMover: MessageReading {
                 await connection?.close()
                 if Task.isCancelled { throw .cancelled }
                 if let refusal = EndpointError(ending: what, error) { throw refusal }
-                failure = .notBegun(what, reason: "\(error); --amqp names another address")
+                failure = .notBegun(what, reason: "\(error); specify another address with --amqp")
             }
         }
         throw failure

@@ -151,7 +151,7 @@ final class MoveRun: @unchecked Sendable {
         guard !isFinished else { return }
         heardAt = .now()
         acknowledge(ledger.answer(number, multiple: multiple, isConfirm: isConfirm))
-        if ledger.isRefused { end(because: "the new place refuses messages; it may be full") }
+        if ledger.isRefused { end(because: "the target rejects messages; it may be full") }
     }
 
     /// The broker has returned a message.
@@ -169,7 +169,7 @@ final class MoveRun: @unchecked Sendable {
         // LavinMQ also returns a message that a full queue refuses.
         case .queue(let name): end(because: "the queue '\(name)' is gone or full, or its bindings have changed")
         case .origin: end(because: "a queue that messages go back to is gone or full, or its bindings have changed")
-        default: end(because: "a message came back that looks like none of those that were sent")
+        default: end(because: "a returned message does not match any that was sent")
         }
     }
 
@@ -409,7 +409,7 @@ final class MoveRun: @unchecked Sendable {
             end(because: "nothing was confirmed for \(Self.patience.nanoseconds / 1_000_000_000) s")
         }
         var tally = ledger.tally
-        tally.waitsFor = target.blockedReason.map { "the broker takes no messages now: \($0)" } ?? shortage?.reason
+        tally.waitsFor = target.blockedReason.map { "the broker is blocking publishers: \($0)" } ?? shortage?.reason
         if tally != reported {
             reported = tally
             report(tally)

@@ -140,10 +140,11 @@ final class QueueSource: MoveSource, @unchecked Sendable {
         guard silence > Self.longQuiet else { return nil }
         let staying = tally.stayingCount
         if staying >= order.prefetch {
-            return "the first \(staying) cannot go, and those behind them were not looked at"
+            return "the first \(staying) cannot be moved, and those behind them were not checked"
         }
         if queue.consumerCount > 1 {
-            return "the queue keeps \(queue.messageCount) back: another consumer may have it to itself"
+            return
+                "the queue is not delivering its \(queue.messageCount) messages: another consumer may be the only active one"
         }
         guard silence > Self.maxQuiet else { return nil }
         let seconds = Self.maxQuiet.nanoseconds / 1_000_000_000

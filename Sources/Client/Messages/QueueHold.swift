@@ -130,7 +130,7 @@ final class QueueHold: MessageSource, MessageMoving {
 
     /// The deliveries of a cancelled consumer stay unacknowledged on its channel.
     private func consume(_ count: Int, patience: Duration) async throws(ClientError) {
-        let (goal, tag) = (received + count, "warren.browser.\(received)")
+        let (goal, tag) = (received + count, HoldStatus.tagPrefix + "\(received)")
         try await channel.call(BasicQos(prefetchCount: UInt16(count)))
         try await channel.call(BasicConsume(queue: queue, consumerTag: tag))
         var last = (count: received, at: ContinuousClock.now)

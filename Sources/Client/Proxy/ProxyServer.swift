@@ -38,7 +38,7 @@ package struct ProxyServer: Hashable, Sendable {
         }
         login = url.user.map { Data("\($0):\(url.password ?? "")".utf8).base64EncodedString() }
         guard kind == .http || login == nil else {
-            throw ProxyError(variable, "a login at a SOCKS proxy is not supported; use an http:// proxy, or ssh -D")
+            throw ProxyError(variable, "logging in to a SOCKS proxy is not supported; use an http:// proxy, or ssh -D")
         }
         self.host = host
         self.port = url.port ?? 1080
@@ -70,16 +70,16 @@ extension ProxyServer {
         let finding =
             switch failure {
             case .unreachable(let reason): "does not answer: \(reason)"
-            case .silent: "gave no connection to the broker in time"
-            case .status(401), .status(407): "wants a login; put the right user and password in its URL"
+            case .silent: "did not connect to the broker in time"
+            case .status(401), .status(407): "requires a login; put the right user and password in its URL"
             case .status(403), .socksReply(2): "forbids a tunnel to port \(port); allow that port in the proxy"
             case .status(let status?): "answers with status \(status); check that the proxy can reach the broker"
             case .status(nil):
-                "opens no tunnel to port \(port); check that the proxy allows CONNECT to that port, "
+                "did not open a tunnel to port \(port); check that the proxy allows CONNECT to that port, "
                     + (login == nil ? "" : "accepts the login, ") + "and can reach the broker"
-            case .socksReply(5): "finds port \(port) closed; check that the broker runs"
+            case .socksReply(5): "reports that port \(port) is closed; check that the broker is running"
             case .socksReply(let code): "answers with SOCKS error \(code); check that the proxy can reach the broker"
-            case .socksLogin: "wants a login, which is not supported with SOCKS"
+            case .socksLogin: "requires a login, which is not supported with SOCKS"
             case .closed: "closed the connection; check that the proxy can reach the broker"
             case .notUnderstood: "gave no valid answer; check its scheme and port"
             }

@@ -57,7 +57,7 @@ package struct Connector: Sendable {
         while let ask, case .unauthorized(let place)? = answer.error {
             guard attempts < Self.maxAttempts else { throw EndpointError.unauthorized(place) }
             let refused = login?.user ?? user
-            say(refused.map { "\(place) does not accept this password of \($0)" } ?? "\(place) needs a login")
+            say(refused.map { "\(place) rejected the password for \($0)" } ?? "\(place) requires a login")
             guard let typed = await ask(user, place) else { throw EndpointError.unauthorized(place) }
             (login, attempts) = (typed, attempts + 1)
             answer = try await attempt(answer.url, login)
@@ -130,12 +130,12 @@ package struct Connector: Sendable {
         // A whole URL may hold a password.
         let tried = misses.map { "  \($0.url.replacing(/\/\/.*@/, with: "//")): \($0.miss ?? "")" }
         var advice = [
-            "Check that the broker runs, and give its management port (15672, with TLS 15671), not its AMQP port."
+            "Check that the broker is running. Use its management port (15672, or 15671 with TLS), not its AMQP port."
         ]
         if misses.contains(where: \.isAboutCertificate) {
-            advice = ["--cacertfile names a private authority; --certfile and --keyfile name your own certificate."]
+            advice = ["Use --cacertfile for a private CA, and --certfile and --keyfile for a client certificate."]
         } else if addresses.contains(where: \.lacksPlainHTTP) {
-            advice.append("Plain HTTP shows the password to the network, so it is tried only with --insecure.")
+            advice.append("Plain HTTP sends the password unencrypted, so it is tried only with --insecure.")
         }
         let names = addresses.map(\.name).joined(separator: ", ")
         return NotFound(

@@ -40,12 +40,14 @@ package struct RemoteTarget: Sendable {
         package var firstToken: String?
         /// A login that the user has typed. It replaces every other.
         package var login: Login?
+        /// The virtual host that the user has chosen; nil for all.
+        package var vhost: String?
         package var tunnel: Tunnel?
         /// Warns the user of a password in a URL.
         package var warn: (@Sendable (String) -> Void)?
 
         package init(_ context: Context?, environment: [String: String]) {
-            self.context = context
+            (self.context, vhost) = (context, context?.vhost)
             self.environment = environment
             (urls, amqpURLs, amqpName) = (
                 context?.urls ?? [], context?.amqpURLs ?? [], "amqp of \(context?.name ?? "")"
@@ -71,6 +73,7 @@ package struct RemoteTarget: Sendable {
 
     package let endpoints: [RemoteEndpoint]
     package let context: Context?
+    package let vhost: String?
     package let lock: Lock
     package let tunnel: Tunnel?
     /// The AMQP addresses through which messages are moved.
@@ -98,7 +101,7 @@ package struct RemoteTarget: Sendable {
         }
         guard let first = places.first else { throw ConfigurationError.notAnAddress }
         endpoints = places.map(\.endpoint)
-        (context, tunnel) = (plan.context, plan.tunnel)
+        (context, vhost, tunnel) = (plan.context, plan.vhost, plan.tunnel)
         lock = Lock(
             name: context?.name ?? first.url.host,
             isLoopback: tunnel == nil && places.allSatisfy { plan.proxies.isThisMachine($0.url.hostName) },
@@ -124,7 +127,7 @@ package struct RemoteTarget: Sendable {
             try self.init(plan)
         } catch ConfigurationError.insecure(let address) {
             throw Problem(
-                description: "\(address) would show the password to the network; use https, or add insecure: true")
+                description: "\(address) would send the password unencrypted; use https, or add insecure: true")
         }
     }
 

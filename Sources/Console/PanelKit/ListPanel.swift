@@ -9,6 +9,10 @@ package protocol ListPanel: DetailPanel {
 }
 
 extension ListPanel {
+    package static func relatedObjects(_ ref: ObjectRef, _ state: any PanelContext) -> RelatedObjects {
+        RelatedObjects()
+    }
+
     package static func freshness(_ state: any PanelContext) -> Freshness { listing.freshness(state) }
     package static func refusal(_ state: any PanelContext) -> EndpointError? { listing.refusal(state) }
     package static func write(_ state: any PanelContext, to document: inout SnapshotDocument) {

@@ -29,6 +29,8 @@ package protocol PanelContext: Sendable {
     var showsPast: Bool { get }
     var isReplay: Bool { get }
     var clock: LocalClock { get }
+    /// How much time the charts of the overview and of queues show.
+    var chartSpan: ChartSpan { get }
     /// Whether the selected object is worth a request of its own.
     var isSelectionResting: Bool { get }
 
@@ -64,6 +66,8 @@ package protocol PanelContext: Sendable {
     /// The same console with another state of one panel, such as the one that a panel is about to return.
     func with(_ panel: some Panel) -> any PanelContext
 
+    /// The axis of a chart that ends at the time on the screen. With a subject, it leaves out the problems and changes of other objects.
+    func timeAxis(_ span: ChartSpan, about subject: String?) -> TimeAxis
     /// The table that draws the rows of a list.
     func table(of list: ObjectList) -> Table<ObjectRow>
     /// The shortest name of an action's first key, or else its command.

@@ -45,7 +45,7 @@ extension Inspecting {
     /// The sessions of an AMQP 1.0 connection. Throws if the endpoint shows none.
     func sessions(of connection: String) async throws(EndpointError) -> [SessionInfo] {
         guard let endpoint = self as? any SessionInspecting else {
-            throw .refused("the sessions", reason: "\(address) shows none")
+            throw .refused("the sessions", reason: "\(address) does not report them")
         }
         return try await endpoint.sessions(connection: connection)
     }

@@ -29,7 +29,7 @@ package final class RecordingWriter: @unchecked Sendable {
         (self.path, self.limit) = (path, limit)
         let descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else {
-            let reason = errno == EEXIST ? "it exists; name a new file" : String(cString: strerror(errno))
+            let reason = errno == EEXIST ? "it exists; choose a new name" : String(cString: strerror(errno))
             throw RecordingError(description: "cannot record to \(path): \(reason)")
         }
         file = gzdopen(descriptor, "wb")
@@ -62,7 +62,7 @@ package final class RecordingWriter: @unchecked Sendable {
         let json = JSONEncoder()
         // The same order in every line lets gzip find the repeats.
         json.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        guard let data = try? json.encode(line) + [UInt8(ascii: "\n")] else { throw stop("a figure is no number") }
+        guard let data = try? json.encode(line) + [UInt8(ascii: "\n")] else { throw stop("a value is not a number") }
         let written = data.withUnsafeBytes { gzwrite(file, $0.baseAddress, UInt32(clamping: $0.count)) }
         guard written == data.count, gzflush(file, Z_SYNC_FLUSH) == Z_OK else {
             throw stop(String(cString: strerror(errno)))
@@ -86,18 +86,18 @@ package struct Recording: Sendable {
     /// - Throws: If it cannot be read, is damaged, has another format or a newer version, or has no moment.
     package init(path: String) throws(RecordingError) {
         var (decoder, head, number) = (RecordingDecoder(), RecordingLine.Head?.none, 0)
-        let foreign = RecordingError(description: "\(path) is no recording of Warren; make one with 'warren record'")
+        let foreign = RecordingError(description: "\(path) is not a Warren recording; make one with 'warren record'")
         isCutOff = try Self.readLines(path) { line throws(RecordingError) in
             number += 1
             guard head != nil else {
                 head = try? JSONDecoder().decode(RecordingLine.Head.self, from: line)
                 guard let head, head.format == RecordingLine.Head.format else { throw foreign }
                 guard head.version > RecordingLine.Head.version else { return }
-                throw RecordingError(description: "\(path) has version \(head.version); it needs a newer Warren")
+                throw RecordingError(description: "\(path) has version \(head.version); it requires a newer Warren")
             }
             guard let read = try? JSONDecoder().decode(RecordingLine.self, from: line) else {
                 throw RecordingError(
-                    description: "\(path) is damaged in line \(number); the lines before it can be replayed")
+                    description: "\(path) is damaged at line \(number); the lines before it can be replayed")
             }
             decoder.add(read)
         }
@@ -124,7 +124,7 @@ package struct Recording: Sendable {
             }
             line += rest
             guard line.count < maxLineLength else {
-                throw RecordingError(description: "\(path) is no recording of Warren")
+                throw RecordingError(description: "\(path) is not a Warren recording")
             }
         }
         var code = Z_OK

@@ -54,7 +54,7 @@ private struct Report {
                     ? "Not known: no queue was watched." : "No watched queue was seen to fail."),
             "## Messages", messages,
             "## Timeline", table(["Time", "Subject", "What happened"], timeline),
-            "## Peaks", table(["Figure", "Peak", "At"], peaks),
+            "## Peaks", table(["Metric", "Peak", "At"], peaks),
             "## Not measured", gaps.map { "- " + $0 }.joined(separator: "\n"),
         ].joined(separator: "\n\n")
     }
@@ -77,7 +77,7 @@ private struct Report {
             [
                 (absences.isEmpty ? "No node was seen to fail" : listed(absences)) + ".",
                 absences.isEmpty && waited >= 1_000
-                    ? "For \(FailoverWords.span(waited)), the broker waited for a node, but did not say for which."
+                    ? "For \(FailoverWords.span(waited)), the broker waited for an unidentified node."
                     : nil,
                 unseen > 0 ? "For \(FailoverWords.span(unseen)), nothing was observed." : nil,
             ],
@@ -94,7 +94,7 @@ private struct Report {
                 },
                 log.events.first { $0.kind == .split }.map { "From \(clock(logged: $0.at)) there was a split brain." },
                 restartedApart.map {
-                    "\($0) restarted after it was cut off. On RabbitMQ 3 that discards what only its side had, such as "
+                    "\($0) restarted after it was cut off. On RabbitMQ 3 this discards data held only on its side, such as "
                         + "messages of mirrored queues."
                 },
             ],
@@ -231,7 +231,7 @@ private struct Report {
     private var messages: String {
         guard let clients = last.clusterLog.clients else { return "Not counted: no probe ran." }
         let counts =
-            "Of Warren's own messages \(clients.confirmed.grouped) were confirmed, \(clients.lost.grouped) "
+            "Of Warren's own messages, \(clients.confirmed.grouped) were confirmed, \(clients.lost.grouped) "
             + "lost and \(clients.duplicated.grouped) delivered twice."
         guard let probe = last.probe else { return counts }
         let lines = probe.nodes.map { ("through " + $0.name, $0) } + probe.queues.map { ("in " + $0.name, $0) }
@@ -265,10 +265,11 @@ private struct Report {
         if let total = last.queues.value?.totalCount, total > last.watched.count {
             gaps.append("The leaders of \((total - last.watched.count).grouped) queues that were not watched.")
         }
-        if log.hasDroppedEvents { gaps.append("The lengths of the oldest failures: only the timeline has all events.") }
+        if log.hasDroppedEvents { gaps.append("Durations of the oldest failures: only the timeline has all events.") }
         if last.areStatisticsOff { gaps.append("Rates and memory: the broker's statistics are off.") }
         gaps += log.unobserved.map {
-            "Anything from \(clock(logged: $0.from)) to \(clock(logged: $0.until)): no node answered, or the console did not run."
+            "Anything from \(clock(logged: $0.from)) to \(clock(logged: $0.until)): "
+                + "no node answered, or the console was not running."
         }
         var since: Duration?
         for (place, moment) in moments.enumerated() {
@@ -277,9 +278,9 @@ private struct Report {
             guard !isOld || place == moments.count - 1, let start = since.take(),
                 moment.state.time - start > .seconds(10)
             else { continue }
-            gaps.append("Rates and lists from \(clock(start)) to \(clock(moment.state.time)): the broker gave none.")
+            gaps.append("Rates and lists from \(clock(start)) to \(clock(moment.state.time)): none were reported.")
         }
-        if recording.isCutOff { gaps.append("Anything after \(clock(last.time)): the file is cut off.") }
+        if recording.isCutOff { gaps.append("Anything after \(clock(last.time)): the file is truncated.") }
         return gaps
     }
 }

@@ -23,7 +23,7 @@ package enum Drill: String, CaseIterable, Sendable, Codable {
     /// What the drill puts to the test, in one sentence.
     package var claim: String {
         switch self {
-        case .transactions: "A transaction happens as a whole or not at all."
+        case .transactions: "A transaction is applied completely or not at all."
         case .confirms: "A confirm means that the broker has stored the message."
         case .durability: "Persistent messages in durable queues survive a restart."
         case .acks: "Manual acks bring back what a crashed consumer held."

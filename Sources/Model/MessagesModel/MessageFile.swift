@@ -23,6 +23,9 @@ package final class MessageFileReader: @unchecked Sendable {
     package private(set) var line = 0
     /// Differs from that of any other file, and of this one after a change.
     package let identity: String
+    /// The size of the file when it was opened, and how much of it was read, in bytes.
+    package let size: Int
+    package private(set) var position = 0
     private let path: String
     private let descriptor: Int32
     private let decoder = JSONDecoder()
@@ -37,7 +40,8 @@ package final class MessageFileReader: @unchecked Sendable {
         guard descriptor >= 0, fstat(descriptor, &status) == 0 else { throw MessageFileError(cannot: "read", path) }
         let changed = (try? FileManager.default.attributesOfItem(atPath: path))?[.modificationDate] as? Date
         identity = "\(status.st_dev)-\(status.st_ino)-\(status.st_size)-\((changed ?? Date()).timeIntervalSince1970)"
-        guard status.st_mode & S_IFMT == S_IFREG else { throw MessageFileError("\(path) is not a plain file") }
+        size = Int(status.st_size)
+        guard status.st_mode & S_IFMT == S_IFREG else { throw MessageFileError("\(path) is not a regular file") }
     }
 
     deinit { close(descriptor) }
@@ -57,15 +61,15 @@ package final class MessageFileReader: @unchecked Sendable {
             do throws(SavedMessage.Flaw) { return try SavedMessage(line: text, decoder) } catch {
                 throw MessageFileError(
                     isEnded || line == 1
-                        ? "line \(line) of \(path) is no saved message: \(error.text); repair it and go on with --from-line \(line), or leave it out with --from-line \(line + 1)"
-                        : "line \(line), the last of \(path), is cut off; a save that is killed leaves that message in its queue"
+                        ? "line \(line) of \(path) is not a saved message: \(error.text); fix it and continue with --from-line \(line), or skip it with --from-line \(line + 1)"
+                        : "line \(line), the last of \(path), is truncated; an interrupted save leaves that message in its queue"
                 )
             }
         }
         return nil
     }
 
-    fileprivate func nextLine() throws(MessageFileError) -> (text: Data, isEnded: Bool)? {
+    func nextLine() throws(MessageFileError) -> (text: Data, isEnded: Bool)? {
         var searched = 0
         while true {
             let text: Data? = buffer.withUnsafeBytes { bytes in
@@ -99,6 +103,7 @@ package final class MessageFileReader: @unchecked Sendable {
             filled = max(0, count)
         }
         guard count >= 0 else { throw MessageFileError(cannot: "read", path) }
+        position += count
         return count > 0
     }
 }
@@ -121,10 +126,10 @@ package final class MessageFileWriter: @unchecked Sendable {
         let existed = access(path, F_OK) == 0
         descriptor = open(path, O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC | (mayExist ? 0 : O_EXCL), 0o600)
         guard descriptor >= 0 else {
-            throw errno == EEXIST ? MessageFileError("\(path) exists; name a new file") : .init(cannot: "write", path)
+            throw errno == EEXIST ? MessageFileError("\(path) exists; choose a new name") : .init(cannot: "write", path)
         }
         guard flock(descriptor, LOCK_EX | LOCK_NB) == 0 else {
-            throw MessageFileError("another save writes to \(path)")
+            throw MessageFileError("another save is writing to \(path)")
         }
         isNew = !existed
         if existed { try repair() }
@@ -168,7 +173,7 @@ package final class MessageFileWriter: @unchecked Sendable {
             rest.starts(with: #"{"body"#.utf8.prefix(rest.count))
             && (try? JSONSerialization.jsonObject(with: rest)) == nil
         if !isCut || rest.count < size {
-            do { _ = try reader.next() } catch { throw MessageFileError("\(path) has other contents; name a new file") }
+            do { _ = try reader.next() } catch { throw MessageFileError("\(path) has other contents; use a new name") }
         }
         if rest.isEmpty { return }
         guard isCut else { return try write(Data([10])) }

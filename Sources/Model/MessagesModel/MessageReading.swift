@@ -20,15 +20,20 @@ package protocol MessageSource: Sendable {
     /// What is held of a queue; nil for a tail and a stream. A source that holds messages is the ``MessageMoving`` for them.
     var hold: HoldStatus? { get }
 
+    /// How far a file was searched; nil for any other reading.
+    var search: SearchStatus? { get }
+
     /// Ends the reading. Afterwards a tail's queue and bindings are gone, and held messages are back in their queue.
     func close() async
 }
 
 extension MessageSource {
-    /// By default a source is no tail.
+
     package var tail: TailStatus? { nil }
-    /// By default a source holds nothing.
+
     package var hold: HoldStatus? { nil }
+
+    package var search: SearchStatus? { nil }
 }
 
 package enum ReadOrder: Hashable, Sendable {
@@ -39,12 +44,14 @@ package enum ReadOrder: Hashable, Sendable {
     /// The first messages of a queue, up to this count. They are held until the reading ends.
     /// See ``MoveOrder/safetyCopies``.
     case queue(QueueID, count: Int, safetyCopies: String? = nil)
+    /// The messages of a file that pass a filter, in their order. The queue is the one that the first was saved from.
+    case file(String, from: QueueID, only: MessageSelection)
 
     /// The exchange, the stream or the queue.
     package var target: ObjectID {
         switch self {
         case .tail(let order): order.exchange
-        case .stream(let id, _), .queue(let id, _, _): id
+        case .stream(let id, _), .queue(let id, _, _), .file(_, let id, _): id
         }
     }
 }
@@ -116,6 +123,8 @@ package struct HoldStatus: Hashable, Sendable {
     package static let maxMessages = 10_000
     /// Reading stops once the held bodies have this many bytes.
     package static let maxBytes = 64 << 20
+    /// How the tags of the consumers begin with which they are read.
+    package static let tagPrefix = "warren.browser."
 
     /// Messages that are held now.
     package var held = 0
@@ -127,5 +136,16 @@ package struct HoldStatus: Hashable, Sendable {
     package var atRisk: MessagesAtRisk?
 
     /// The status before the first message.
+    package init() {}
+}
+
+/// How far the search of a file has come.
+package struct SearchStatus: Hashable, Sendable {
+    /// The messages that were looked at.
+    package var searched = 0
+    /// The part of the file that was read, from 0 to 1.
+    package var share = 0.0
+    package var isDone = false
+
     package init() {}
 }

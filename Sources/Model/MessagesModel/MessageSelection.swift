@@ -28,7 +28,7 @@ package struct MessageSelection: Hashable, Sendable {
 
     /// The conditions in brief, for a form and for the command line.
     package static let hint =
-        "Words that must all hold: reason=expired, origin=QUEUE, key=order.eu, age>2h, a header or property such as "
+        "All terms must match: reason=expired, origin=QUEUE, key=order.eu, age>2h, a header or property such as "
         + "error=\"card declined\", or any text. !word excludes."
 
     /// The selection as it was written.
@@ -68,9 +68,9 @@ package struct MessageSelection: Hashable, Sendable {
             return .text(unquoted(word).utf8.map(lowercased))
         }
         let (name, value) = (String(word[..<sign]), unquoted(word[sign...].dropFirst()))
-        if name.isEmpty { throw Problem(text: "'\(word)' names no header before the =") }
+        if name.isEmpty { throw Problem(text: "'\(word)' has no header name before the =") }
         if name == "reason", !reasons.contains(value) {
-            throw Problem(text: "a reason is one of \(reasons.joined(separator: ", "))")
+            throw Problem(text: "the reason must be one of \(reasons.joined(separator: ", "))")
         }
         return .value(name, value)
     }
@@ -78,7 +78,7 @@ package struct MessageSelection: Hashable, Sendable {
     private static func seconds(_ text: Substring) throws(Problem) -> Int {
         let units: [Character: Int] = ["s": 1, "m": 60, "h": 3600, "d": 86_400]
         guard let unit = text.last.flatMap({ units[$0] }), let number = UInt32(text.dropLast()) else {
-            throw Problem(text: "an age is a number with s, m, h or d, such as age>2h")
+            throw Problem(text: "the age must be a number with s, m, h or d, such as age>2h")
         }
         return Int(number) * unit
     }

@@ -28,7 +28,7 @@ package struct MoveNotice: Hashable, Sendable {
         }
         warnings += OtherProtocol.allCases.filter(plan.protocols.contains).map(\.warning)
         if order.target == .origin {
-            details.append("x-death moves to \(MoveOrder.previousDeathsHeader), so retry counters start again.")
+            details.append("x-death moves to \(MoveOrder.previousDeathsHeader), so retry counters are reset.")
         }
         guard foreseesCopy else { return }
         risksLoss = order.safetyCopies == nil
@@ -135,7 +135,7 @@ package struct MoveNotice: Hashable, Sendable {
         if order.remainder > 0 {
             destinations.append("and up to \(order.remainder.grouped) more, not read yet, each to its own origin")
             let care = order.safetyCopies.map { "are first saved to a copy in \($0)" } ?? "stay"
-            details.append("Unread messages that their origin could drop \(care).")
+            details.append("Unread messages that could be dropped at their origin \(care).")
         }
         if case .exchange(let exchange) = order.target, let topology = plan.target {
             let queues = topology.route(from: exchange, keys: nil).queues.lazy
@@ -153,7 +153,7 @@ package struct MoveNotice: Hashable, Sendable {
         }
         details.append(
             "Each message keeps its routing key, unless the key names another queue. Its exchange changes to the "
-                + "default exchange if its own would reach other queues.")
+                + "default exchange if the original one would also route it to other queues.")
     }
 
     /// "7 to billing", the largest count first.
@@ -170,8 +170,8 @@ extension StayReason {
         let (them, their) = count == 1 ? ("it", "its") : ("them", "their")
         let stay = "\(count.grouped) \(count == 1 ? "stays" : "stay"): "
         return switch self {
-        case .unselected: "\(count.grouped) left out by the filter"
-        case .foreignUser: stay + "\(their) user-id is another user's"
+        case .unselected: "\(count.grouped) excluded by the filter"
+        case .foreignUser: stay + "\(their) user-id belongs to another user"
         case .unroutable: stay + "no queue takes \(them) at the target"
         case .noOrigin: stay + "\(their) headers do not name exactly one other queue that exists"
         case .deadLetterRoute: stay + "\(their) routing key would change, and a rejection would then drop \(them)"
@@ -193,11 +193,11 @@ extension Hazard {
                 switch counting {
                 case .lostConnections: "A lost connection counts as a failed delivery."
                 case .everyReturn: "Putting a message back counts as a failed delivery."
-                case .negativeLimit: "RabbitMQ 3 takes a negative delivery limit as 0, and every return counts."
+                case .negativeLimit: "RabbitMQ 3 treats a negative delivery limit as 0, and every return counts."
                 case .olderMember(let node, let release?):
                     "Putting a message back counts as a failed delivery, because \(node) runs RabbitMQ \(release)."
                 case .olderMember(let node, nil):
-                    "Putting a message back may count as a failed delivery, because the release of \(node) is not known."
+                    "Putting a message back may count as a failed delivery, because the version of \(node) is unknown."
                 }
             let which =
                 limit == 0

@@ -117,7 +117,7 @@ package struct MovePlan: Sendable {
             return "a shovel would replace the routing key, by which \(queue.queue.name) routes its dead letters"
         }
         let needsCopy = order.safetyCopies != nil && MoveNotice(self).foreseesCopy
-        return needsCopy ? "a shovel cannot make the safety copy; switch it off to go on without one" : nil
+        return needsCopy ? "a shovel cannot make the safety copy; turn it off to continue without one" : nil
     }
 
     // MARK: One message

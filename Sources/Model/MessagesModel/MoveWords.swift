@@ -70,7 +70,7 @@ extension MoveTally {
         parts += StayReason.allCases.compactMap { reason in staying[reason].map(reason.clause(count:)) }
         if beyondLimit > 0 {
             let limit = HoldStatus.maxMessages.grouped
-            parts.append("\(beyondLimit.grouped) were not looked at: no more than \(limit) or 64 MiB are held")
+            parts.append("\(beyondLimit.grouped) were not searched: at most \(limit) or 64 MiB can be held")
             if !order.selection.isEmpty {
                 parts.append("to search all of them, use 'warren messages save --take' and then 'restore --only'")
             }
@@ -78,12 +78,12 @@ extension MoveTally {
         if unsure > 0 { parts.append("up to \(unsure.grouped) may be duplicated") }
         parts += atRisk.map(\.clause)
         if let problem { parts.append(problem) }
-        if let nextLine { parts.append("the same restore goes on at line \(nextLine)") }
+        if let nextLine { parts.append("the same restore resumes at line \(nextLine)") }
         if moved == 0, !isEstimate, parts.count == 1 {
             parts.append(
                 order.isRestore
                     ? "the file has none"
-                    : order.selection.isEmpty ? "the queue has no ready message" : "no message passes the filter")
+                    : order.selection.isEmpty ? "the queue has no ready messages" : "no message matches the filter")
         }
         return parts.joined(separator: "; ")
     }

@@ -32,7 +32,7 @@ package struct ReadMessage: Hashable, Sendable {
     package var exchange: String
     /// The routing key that it was published with.
     package var key: RoutingKey
-    /// The message's offset in its stream; nil for a message of a queue or a tail.
+    /// The message's offset in its stream, or its line in a file; nil for a message of a queue or a tail.
     package var offset: Int?
     /// Its delivery tag, if its reader holds it.
     package var tag: UInt64?
@@ -70,6 +70,16 @@ package struct ReadMessage: Hashable, Sendable {
         (properties.deliveryMode, properties.priority) = (number("delivery_mode"), number("priority"))
         properties.timestamp = number("timestamp")
         if case .table(let headers)? = all["headers"] { properties.headers = headers }
+    }
+
+    /// A message of a file. Its line is its ``offset``.
+    package init(_ saved: SavedMessage, line: Int, receivedAt: Int) {
+        self.init(exchange: saved.exchange, key: saved.key, body: saved.body, receivedAt: receivedAt)
+        (offset, header) = (line, saved.contentHeader)
+        saved.properties.withUnsafeBytes { bytes in
+            var reader = WireReader(bytes)
+            properties = (try? BasicProperties(decoding: &reader)) ?? BasicProperties()
+        }
     }
 
     /// Its routing key as text; bytes that are not UTF-8 are replaced.

@@ -36,8 +36,8 @@ package struct RestoreNotes: Sendable {
         guard let reader = try? MessageFileReader(path: file.path) else { return [] }
         let notes = RestoreNotes(file, identity: reader.identity, order, on: broker)
         var warnings: [String] = []
-        // A restore that goes on where it has stopped repeats nothing.
-        if notes.nextLine.map({ $0 == 1 || $0 > file.firstLine ?? $0 }) ?? true,
+        // A restore that goes on where it has stopped repeats nothing, and neither does that of a taken file.
+        if TakenFile(path: file.path) == nil, notes.nextLine.map({ $0 == 1 || $0 > file.firstLine ?? $0 }) ?? true,
             let earlier = try? String(contentsOfFile: notes.historyPath, encoding: .utf8)
         {
             warnings.append("This file was already restored \(earlier). Restoring it again may create duplicates.")
@@ -80,12 +80,7 @@ extension RestoreFile {
         }
         var messages: [ReadMessage] = []
         while messages.count < count, let saved = try? reader.next() {
-            var message = ReadMessage(exchange: saved.exchange, key: saved.key, body: saved.body, receivedAt: 0)
-            saved.properties.withUnsafeBytes { bytes in
-                var reader = WireReader(bytes)
-                message.properties = (try? BasicProperties(decoding: &reader)) ?? BasicProperties()
-            }
-            messages.append(message)
+            messages.append(ReadMessage(saved, line: reader.line, receivedAt: 0))
         }
         return messages
     }

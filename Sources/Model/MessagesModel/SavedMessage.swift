@@ -31,6 +31,15 @@ package struct SavedMessage: Hashable, Sendable {
         (self.properties, self.body) = (properties, body)
     }
 
+    /// The payload of its content header frame.
+    package var contentHeader: [UInt8] {
+        var header = WireWriter()
+        header.write(UInt32(BasicPublish.id.classID) << 16)
+        header.write(UInt64(body.count))
+        properties.withUnsafeBytes { header.write($0) }
+        return Array(header.bytes)
+    }
+
     /// Reads a line without its end.
     /// - Throws: What is wrong with it, as the end of a sentence.
     init(line: Data, _ decoder: JSONDecoder) throws(Flaw) {
@@ -43,7 +52,7 @@ package struct SavedMessage: Hashable, Sendable {
         let wire = line.propertiesBase64.map(Array.init) ?? Self.wire(properties)
         if line.propertiesBase64 == nil {
             if BasicProperties.texts.contains(where: { properties[keyPath: $0.path]?.utf8.count ?? 0 > 255 }) {
-                throw Flaw("a property has over 255 bytes")
+                throw Flaw("a property exceeds 255 bytes")
             }
             // How large all headers may be is for the broker to say.
             if wire.count < FieldTable.byteLimit, let flaw = properties.headers?.flaw {
@@ -54,7 +63,7 @@ package struct SavedMessage: Hashable, Sendable {
             queue: QueueID(vhost: line.vhost, name: line.queue), exchange: line.exchange,
             key: line.routingKeyBase64.map(Array.init) ?? Array(line.routingKey.utf8), properties: wire, body: body)
         isSafetyCopy = line.isSafetyCopy == true
-        if key.count > 255 || exchange.utf8.count > 255 { throw Flaw("its exchange or routing key has over 255 bytes") }
+        if key.count > 255 || exchange.utf8.count > 255 { throw Flaw("its exchange or routing key exceeds 255 bytes") }
     }
 
     /// The line without its end.

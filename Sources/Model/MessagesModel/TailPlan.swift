@@ -31,9 +31,9 @@ package struct TailPlan: Hashable, Sendable {
 
     /// Why an exchange cannot be tailed in any way; nil if it can.
     package static func refusal(of exchange: ExchangeInfo) -> String? {
-        if exchange.name.isEmpty { return "the default exchange takes no bindings, so its messages cannot be copied" }
+        if exchange.name.isEmpty { return "the default exchange allows no bindings, so its messages cannot be copied" }
         guard let type = exchange.type, !["direct", "fanout", "topic", "headers"].contains(type) else { return nil }
-        return "an exchange of type \(type) may give the tail messages instead of its queues"
+        return "an exchange of type \(type) may route messages to the tail instead of its queues"
     }
 
     /// Reads the exchange and its bindings, and plans.
@@ -81,7 +81,7 @@ package struct TailPlan: Hashable, Sendable {
     ///   exchange, or if the key does not fit the exchange.
     package init(_ order: TailOrder, _ exchange: ExchangeInfo, bindings all: [BindingInfo]) throws(EndpointError) {
         if let reason = Self.refusal(of: exchange) { throw Self.refused(reason) }
-        guard let type = exchange.type else { throw Self.refused("the broker does not name the exchange's type") }
+        guard let type = exchange.type else { throw Self.refused("the broker does not report the exchange type") }
         if !order.key.isEmpty, type == "fanout" || type == "headers" {
             throw Self.refused("a \(type) exchange ignores keys; leave the key empty, and filter in the console")
         }
@@ -94,7 +94,7 @@ package struct TailPlan: Hashable, Sendable {
         let toQueues = try Self.copies(of: others.filter { $0.destinationType == .queue }, type: type, key: order.key)
         let onward = try Self.copies(of: others.filter { $0.destinationType == .exchange }, type: type, key: order.key)
         guard toQueues.count <= Self.maxBindings else {
-            throw Self.refused("it would need \(toQueues.count) bindings, more than \(Self.maxBindings); name a key")
+            throw Self.refused("it would need \(toQueues.count) bindings, more than \(Self.maxBindings); specify a key")
         }
         self.init(bindings: toQueues, leftOut: onward.subtracting(toQueues).count)
     }
@@ -124,10 +124,10 @@ package struct TailPlan: Hashable, Sendable {
             throw refused("it would take unroutable messages from the alternate exchange; tail \(alternate) for them")
         }
         if exchange.autoDelete == true, !isBound {
-            throw refused("the exchange is auto-delete and has no binding, so the end of the tail would delete it")
+            throw refused("the exchange is auto-delete and has no bindings, so ending the tail would delete it")
         }
         switch exchange.type {
-        case "direct" where key.isEmpty: throw refused("a direct exchange has no key that matches all; name a key")
+        case "direct" where key.isEmpty: throw refused("a direct exchange has no wildcard key; specify a key")
         case "topic" where key.isEmpty: return Binding(key: "#")
         case "headers": return Binding(key: "", arguments: ["x-match": "all"])
         default: return Binding(key: key)

@@ -8,6 +8,12 @@ package typealias RoutingKey = [UInt8]
 /// Where the route depends on something that is not known, such as the message's headers, a queue is among ``queues``
 /// but not among ``certainQueues``.
 package struct Route: Hashable, Sendable {
+    /// A way out of an exchange.
+    package enum Step: Hashable, Sendable {
+        case binding(BindingInfo)
+        case alternate(of: ExactName)
+    }
+
     /// Every queue that the message may reach, in the order in which they were found.
     package private(set) var queues: [ExactName] = []
     /// Those of ``queues`` that it reaches in any case.
@@ -24,11 +30,14 @@ package struct Route: Hashable, Sendable {
     ///
     /// - Parameters:
     ///   - keys: Its routing key and the keys in its `CC` and `BCC` headers; nil stands for any message.
+    ///   - headers: Its headers; nil stands for any.
     ///   - limit: The search ends at this many queues, or at twice as many exchanges.
+    ///   - follow: Is told of each step that the message may take.
     ///   - exchange: Looks an exchange up by its name.
     /// - Throws: Whatever the two look-ups throw.
     package init<Failure>(
-        from start: String, keys: [RoutingKey]?, limit: Int = .max,
+        from start: String, keys: [RoutingKey]?, headers: [String: JSONValue]? = nil, limit: Int = .max,
+        follow: (Step) -> Void = { _ in },
         exchange: (String) throws(Failure) -> RoutingExchange?, hasQueue: (String) throws(Failure) -> Bool
     ) throws(Failure) {
         var waiting = [(name: start, isCertain: true)]
@@ -57,12 +66,13 @@ package struct Route: Hashable, Sendable {
             if !found.isBuiltIn { passesPlugin = true }
             if !found.routesByBindings { isComplete = false }
             var (isRouted, mayBeRouted) = (false, false)
-            for (binding, matches) in found.bindings(matching: keys) {
+            for (binding, matches) in found.bindings(matching: keys, headers: headers) {
                 guard queues.count < limit, seenExchanges.count / 2 < limit else {
                     isComplete = false
                     return
                 }
                 (isRouted, mayBeRouted) = (isRouted || matches, true)
+                follow(.binding(binding))
                 if binding.destinationType == .queue {
                     add(queue: binding.destination, isCertain: isCertain && matches)
                 } else if try exchange(binding.destination) == nil {
@@ -73,6 +83,7 @@ package struct Route: Hashable, Sendable {
                 }
             }
             if !isRouted, let alternate = found.alternate {
+                follow(.alternate(of: name.exact))
                 visit(exchange: alternate, isCertain: isCertain && !mayBeRouted)
             }
         }

@@ -29,8 +29,10 @@ package final class RoutingExchange: Sendable {
         Self.builtInTypes.contains(type) || ["x-consistent-hash", "x-modulus-hash", "x-random"].contains(type)
     }
 
-    /// The bindings that a message may follow, each with whether it certainly does. Nil stands for any keys.
-    func bindings(matching keys: [RoutingKey]?) -> some Sequence<(BindingInfo, isCertain: Bool)> {
+    /// The bindings that a message may follow, each with whether it certainly does. Nil stands for any keys or headers.
+    func bindings(matching keys: [RoutingKey]?, headers: [String: JSONValue]? = nil) -> some Sequence<
+        (BindingInfo, isCertain: Bool)
+    > {
         let index = index.withLock { index in
             let known = index ?? BindingIndex(bindings, type: type)
             index = known
@@ -39,10 +41,23 @@ package final class RoutingExchange: Sendable {
         let groups: [(places: [Int], isCertain: Bool)] =
             if let keys, type == "direct" || type == "topic" {
                 keys.flatMap(index.matches).map { ($0, true) }
+            } else if let headers, type == "headers" {
+                [(bindings.indices.filter { Self.binding(bindings[$0].arguments, matches: headers) }, true)]
+            } else if headers != nil, type == "fanout" {
+                [(Array(bindings.indices), true)]
             } else {
                 [(index.catchAll, true), (index.onePerDestination, type == "fanout")]
             }
         return groups.lazy.flatMap { [bindings] group in group.places.lazy.map { (bindings[$0], group.isCertain) } }
+    }
+
+    /// The rules of a headers exchange (https://www.rabbitmq.com/docs/exchanges#headers). An argument without a value asks only
+    /// that the header is there.
+    private static func binding(_ arguments: [String: JSONValue], matches headers: [String: JSONValue]) -> Bool {
+        let mode = arguments["x-match"]?.stringValue ?? "all"
+        let results = arguments.filter { $0.key != "x-match" && (mode.hasSuffix("-with-x") || !$0.key.hasPrefix("x-")) }
+            .map { name, value in value == .null ? headers[name] != nil : headers[name] == value }
+        return mode.hasPrefix("any") ? results.contains(true) : !results.contains(false)
     }
 
     /// The one routing key that a binding lets through; nil if it takes several.

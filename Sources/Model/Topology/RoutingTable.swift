@@ -24,7 +24,7 @@ package struct RoutingTable: Sendable {
     /// The default exchange always exists.
     package func hasExchange(_ id: ObjectID) -> Bool { id.name.isEmpty || exchanges[id] != nil }
 
-    /// See ``Route/init(from:keys:limit:exchange:hasQueue:)``.
+    /// See ``Route/init(from:keys:headers:limit:follow:exchange:hasQueue:)``.
     package func route(from start: ObjectID, keys: [RoutingKey]?, limit: Int = .max) -> Route {
         Route(from: start.name, keys: keys, limit: limit) {
             exchanges[ObjectID(vhost: start.vhost, name: $0)]

@@ -56,6 +56,53 @@ package final class VhostTopology: Sendable {
         routing.route(from: ObjectID(vhost: vhost, name: exchange), keys: keys)
     }
 
+    /// The route of one message, with each step that it takes. The keys in its `CC` and `BCC` headers count too.
+    package func trace(from exchange: String, key: String, headers: [String: JSONValue]) -> (
+        route: Route, steps: Set<Route.Step>
+    ) {
+        let copies = ["CC", "BCC"].flatMap { name -> [String] in
+            if case .array(let keys)? = headers[name] { keys.compactMap(\.stringValue) } else { [] }
+        }
+        var steps: Set<Route.Step> = []
+        let route = Route(
+            from: exchange, keys: ([key] + copies).map { Array($0.utf8) }, headers: headers,
+            follow: { steps.insert($0) }, exchange: routingExchange, hasQueue: { queues[$0.exact] != nil })
+        return (route, steps)
+    }
+
+    /// An exchange with its bindings and its alternate exchange; nil if there is none.
+    package func routingExchange(_ name: String) -> RoutingExchange? {
+        routing.exchanges[ObjectID(vhost: vhost, name: name)]
+    }
+
+    /// The bindings that lead to a queue or an exchange, without those of the default exchange.
+    package func bindings(to name: String, isQueue: Bool) -> [BindingInfo] {
+        guard !isQueue else { return routing.bindingsToQueue[QueueID(vhost: vhost, name: name)] ?? [] }
+        return routing.exchanges.values.flatMap(\.bindings).filter {
+            $0.destinationType == .exchange && $0.destination === name
+        }.sorted { ($0.source, $0.routingKey) < ($1.source, $1.routingKey) }
+    }
+
+    /// Where the dead letters of a queue go, for each key that they may have; nil if it has no dead-letter exchange.
+    package func deadLetterRoutes(of name: String) -> (exchange: String, routes: [Route])? {
+        guard let rules = rules(of: name), let exchange = rules.deadLetterExchange else { return nil }
+        return (
+            exchange,
+            routing.deadLetterRoutes(
+                of: QueueID(vhost: vhost, name: name), exchange: exchange, key: rules.deadLetterKey, limit: 100
+            ).map(\.route)
+        )
+    }
+
+    package func rules(of name: String) -> QueueRules? { queues[name.exact].map { QueueRules($0) } }
+
+    /// The queues whose dead letters certainly go to a queue, by name.
+    package func deadLetterSources(of name: String) -> [String] {
+        upstream(of: [name], areQueues: true).queues.map(\.wrappedValue).filter { source in
+            deadLetterRoutes(of: source)?.routes.contains { $0.certainQueues.contains(name.exact) } == true
+        }.sorted()
+    }
+
     /// How the dead letters of a message are affected if it has other keys.
     package enum DeadLetterChange: Comparable, Sendable {
         /// They go to the same queues, or the old keys led to none.

@@ -78,12 +78,12 @@ struct ProxyTunnelTests {
     func refusals() async throws {
         let refusals: [(String, ScriptedProxy.Script, String)] = [
             ("http://x:y@", Self.http(403), "forbids a tunnel to port 80; allow that port in the proxy"),
-            ("http://x:y@", Self.http(407), "wants a login; put"),
+            ("http://x:y@", Self.http(407), "requires a login; put"),
             ("http://x:y@", Self.http(502), "answers with status 502"),
             ("http://x:y@", Self.socks(0), "closed the connection; check that the proxy can reach the broker"),
             ("socks5://", [([5, 1, 0], [4, 0])], "gave no valid answer"),
-            ("socks5://", Self.socks(5), "finds port 80 closed"),
-            ("socks5://", [([5, 1, 0], [5, 255])], "wants a login, which is not supported"),
+            ("socks5://", Self.socks(5), "reports that port 80 is closed"),
+            ("socks5://", [([5, 1, 0], [5, 255])], "requires a login, which is not supported"),
         ]
         for (scheme, script, words) in refusals {
             let said = try await connect(scheme, script, to: 1)

@@ -120,7 +120,7 @@ struct TLSTests {
 
     @Test("a broker whose authority is not known is refused, with what to do")
     func unknownAuthority() async throws {
-        #expect(try await connect(Self.identity).contains("name its authority with cacertfile"))
+        #expect(try await connect(Self.identity).contains("specify its CA with cacertfile"))
     }
 
     @Test("a certificate for another host is refused")

@@ -71,7 +71,7 @@ func contexts() throws {
     #expect {
         try file.context(named: "there")
     } throws: {
-        "\($0)" == "there is no context 'there'; there are production, here (/etc/warren/config.yaml)"
+        "\($0)" == "there is no context 'there'; the contexts are production, here (/etc/warren/config.yaml)"
     }
 }
 
@@ -102,11 +102,11 @@ func passwordSources() throws {
         ("contexts:\n  a:\n    urls: []", 3, "contexts.a.urls", "an address or a list"),
         ("contexts:\n  a:\n    urls:\n    - http://x\n    - y", 5, "contexts.a.urls", "not an http or https"),
         ("contexts:\n  a:\n    url: http://x\n    urls: [http://y]", 4, "contexts.a.urls", "not both"),
-        ("contexts:\n  a:\n    url: http://u:s3cret@x", 3, "contexts.a.url", "no user or password here"),
+        ("contexts:\n  a:\n    url: http://u:s3cret@x", 3, "contexts.a.url", "remove the login"),
         ("contexts:\n  a:\n    url: http://x\n    locked: maybe", 4, "contexts.a.locked", "true or false"),
         ("contexts:\n  a:\n    url: http://x\n    refresh: 0.1", 4, "contexts.a.refresh", "0.5 to 60"),
         ("contexts:\n  a:\n    url: http://x\n    refresh: .nan", 4, "contexts.a.refresh", "0.5 to 60"),
-        ("contexts:\n  a:\n    url: http://x\n    vhost:", 4, "contexts.a.vhost", "a text is expected"),
+        ("contexts:\n  a:\n    url: http://x\n    vhost:", 4, "contexts.a.vhost", "a string is expected"),
         ("contexts:\n  a:\n    url: http://x\n    password: s3cret", 4, "contexts.a.password", "mode 644"),
         (
             "contexts:\n  a:\n    url: http://x\n    password_env: A\n    password_file: b", 5,
@@ -225,7 +225,7 @@ func passwordCommandHangs() async {
     await #expect {
         try await source.read(environment: [:], within: .milliseconds(20))
     } throws: {
-        "\($0)".contains("it did not end within")
+        "\($0)".contains("it did not finish within")
     }
     #expect(ContinuousClock.now - begin < .seconds(60))
 }

@@ -17,7 +17,7 @@ struct UserCommandTests {
             (["no-such-program-here"], "cannot be run: No such file or directory", 60),
             (["./no-such-program-here"], "cannot be run: No such file or directory", 60),
             (["false"], "ended with status 1", 60),
-            (["tail", "-f", "/dev/null"], "it did not end within 1.0s", 1),
+            (["tail", "-f", "/dev/null"], "it did not finish within 1.0s", 1),
         ])
     func failures(words: [String], reason: String, seconds: Int) async {
         await #expect(throws: UserCommand.Failure(reason: reason)) {
@@ -55,7 +55,7 @@ struct UserCommandTests {
         let reader = open(path, O_RDONLY | O_NONBLOCK)
         defer { _ = (close(reader), unlink(path)) }
         let command = UserCommand(words: ["sh", "-c", "exec >\(path); sleep 600 & wait"], limit: .seconds(1))
-        await #expect(throws: UserCommand.Failure(reason: "it did not end within 1.0s")) { try await command.run() }
+        await #expect(throws: UserCommand.Failure(reason: "it did not finish within 1.0s")) { try await command.run() }
         // The pipe ends when its last writer has ended.
         var byte: UInt8 = 0
         while read(reader, &byte, 1) != 0 { try await Task.sleep(for: .milliseconds(10)) }

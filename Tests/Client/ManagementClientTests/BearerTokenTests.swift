@@ -91,7 +91,7 @@ import WarrenManagementModel
         let source = Source(["s3cret\r\nHost: other"])
         let token = source.token
         let notAWord = EndpointError.notBegun(
-            "the login", reason: "the token is not one word of ASCII letters and signs")
+            "the login", reason: "the token must be printable ASCII without spaces")
         await #expect(throws: notAWord) { try await token.value() }
         await #expect(throws: notAWord) { try await token.value() }
         source.pass(5)

@@ -96,7 +96,7 @@ import WarrenManagementModel
         for end in ["", #"\b"} 1"#, "\\", "\"", "\",", String(repeating: "x", count: 5_000) + "\"} 1"] {
             #expect(read("\(start)\(end)\n", in: 50).problem == "a line about a queue cannot be read")
         }
-        #expect(read("<html></html>\n").problem == "it answers with something else")
+        #expect(read("<html></html>\n").problem == "its response is not RabbitMQ metrics")
     }
 
     @Test("a wildcard listener is tried at the node's host and at that of management, never at another's loopback")
@@ -171,7 +171,7 @@ import WarrenManagementModel
         let census = try await census([.json("", status: 401), .json("", status: 503)])
         #expect(census.entries.map(\.ready) == [10, 20])
         guard case .management(let reason) = census.source else { throw EndpointError.malformed("\(census.source)") }
-        #expect(reason.hasSuffix("it asks for a login"))
+        #expect(reason.hasSuffix("it requires a login"))
     }
 }
 

@@ -44,7 +44,7 @@ import WarrenProxy
 
     @Test(
         "a SOCKS proxy gets the broker's name, and its refusal is named as the proxy's",
-        arguments: [(0, "answered"), (2, "forbids a tunnel to port 80;"), (5, "finds port 80 closed;")])
+        arguments: [(0, "answered"), (2, "forbids a tunnel to port 80;"), (5, "reports that port 80 is closed;")])
     func socks(reply: Int, words: String) async throws {
         let handshake: [(asked: [UInt8], answer: [UInt8])] = [
             ([5, 1, 0], [5, 0]), ([5, 1, 0, 3, 2, 109, 113, 0, 80], [5, UInt8(reply), 0, 1, 0, 0, 0, 0, 0, 0]),
@@ -57,8 +57,11 @@ import WarrenProxy
     @Test(
         "a proxy that opens no tunnel is named, with what to do and without its password",
         arguments: [
-            ("HTTP/1.1 502 X\r\n\r\n", "opens no tunnel to port 443; check that the proxy allows CONNECT to that port"),
-            ("HTTP/1.1 407 X\r\n\r\n", "wants a login"), ("", "closed the connection; check that"),
+            (
+                "HTTP/1.1 502 X\r\n\r\n",
+                "did not open a tunnel to port 443; check that the proxy allows CONNECT to that port"
+            ),
+            ("HTTP/1.1 407 X\r\n\r\n", "requires a login"), ("", "closed the connection; check that"),
         ])
     func refusal(reply: String, words: String) async throws {
         let server = try ScriptedServer { _ in .sendAndClose(reply) }
@@ -76,7 +79,7 @@ import WarrenProxy
         #expect(down.hasSuffix("the proxy socks5://127.0.0.1:1 does not answer: connection refused"))
         #expect(server.connectionCount == 0)
         let silent = try await ask("http://mq", through: server.url, connectTimeout: .milliseconds(200))
-        #expect(silent.hasSuffix("the proxy \(server.url) gave no connection to the broker in time"))
+        #expect(silent.hasSuffix("the proxy \(server.url) did not connect to the broker in time"))
     }
 
     @Test("the metrics take the proxy too, also after a host that no proxy can be asked for")

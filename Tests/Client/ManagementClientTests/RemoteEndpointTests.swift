@@ -148,7 +148,7 @@ import WarrenMessagesModel
             ]
             for call in calls {
                 let error = await #expect(throws: EndpointError.self) { _ = try await call() }
-                #expect(error?.message.contains("did not begin: no URL can address") == true)
+                #expect(error?.message.contains("did not begin: a URL cannot contain") == true)
             }
             #expect(server.requests.isEmpty)
         }
@@ -302,7 +302,7 @@ import WarrenMessagesModel
         let location = "http://x:y@127.0.0.1:\(elsewhere.port)/api/overview?token=1"
         try await withEndpoint({ _ in .json("", status: 302, headers: "Location: \(location)\r\n") }) { endpoint, _ in
             let error = await failure { () async throws(EndpointError) in try await endpoint.overview() }
-            let reason = "it redirects to \(elsewhere.url)/api/overview; give \(elsewhere.url) if it is right"
+            let reason = "it redirects to \(elsewhere.url)/api/overview; use \(elsewhere.url) if that is correct"
             #expect(error == .server(status: 302, reason: reason))
         }
         #expect(elsewhere.requests.isEmpty)
@@ -671,7 +671,8 @@ import WarrenMessagesModel
             let error = await failure { () async throws(EndpointError) in
                 try await ShovelMover(endpoints: []).move(order, at: endpoint) { _ in }
             }
-            #expect(error?.message == "the move did not begin: a shovel only moves all messages, and only to a queue")
+            #expect(
+                error?.message == "the move did not begin: a shovel can only move all messages, and only to a queue")
         }
     }
 
@@ -741,7 +742,7 @@ import WarrenMessagesModel
     @Test("a move that is stopped says so if its shovel cannot be deleted and goes on")
     func shovelGoesOn() async throws {
         let tally = try await stoppedMove(ready: [10, 7], removal: .json("", status: 500))
-        #expect(tally.moved == 3 && tally.problem?.hasSuffix("; the shovel goes on by itself") == true)
+        #expect(tally.moved == 3 && tally.problem?.hasSuffix("; the shovel keeps running") == true)
     }
 
     @Test("a move that is stopped while its shovel starts deletes the shovel")

@@ -193,14 +193,14 @@ import WarrenTestSupport
     @Test(
         "a redirect names its whole address, and the address to give instead",
         arguments: [
-            ("https://mq.example/mq/api/nodes", "https://mq.example/mq/api/nodes; give https://mq.example/mq"),
-            ("http://mq.example/api/nodes", "http://mq.example:80/api/nodes; give http://mq.example:80"),
-            ("/login?session=1", "HERE/login; give that address"),
+            ("https://mq.example/mq/api/nodes", "https://mq.example/mq/api/nodes; use https://mq.example/mq"),
+            ("http://mq.example/api/nodes", "http://mq.example:80/api/nodes; use http://mq.example:80"),
+            ("/login?session=1", "HERE/login; use that address"),
         ])
     func redirect(location: String, words: String) async throws {
         try await withTransport({ _ in .json("", status: 301, headers: "Location: \(location)\r\n") }) {
             transport, server in
-            let reason = "it redirects to \(words.replacing("HERE", with: server.url)) if it is right"
+            let reason = "it redirects to \(words.replacing("HERE", with: server.url)) if that is correct"
             await #expect(throws: EndpointError.server(status: 301, reason: reason)) {
                 try await transport.text("/api/nodes?page=1")
             }

@@ -35,7 +35,8 @@ struct BrokerProofTests {
         try await withTwins { shown, other throws in
             let mover = MessageMover(origin: origin) { [uri = other.uri] () throws(EndpointError) in [uri] }
             let reason =
-                "AMQP at \(other.uri) is another broker than \(shown.endpoint.address); name the right address with --amqp"
+                "AMQP at \(other.uri) is not the same broker as \(shown.endpoint.address); "
+                + "specify the right address with --amqp"
             await #expect(throws: EndpointError.notBegun("the move", reason: reason)) {
                 try await mover.move(Self.order, at: shown.endpoint) { _ in }
             }
@@ -57,7 +58,7 @@ struct BrokerProofTests {
             var uri = other.uri
             // A login would end with 403.
             uri.password = "wrong"
-            let reason = "AMQP at \(uri) is another broker, laptop@localhost; name the right address with --amqp"
+            let reason = "AMQP at \(uri) is another broker, laptop@localhost; specify the right address with --amqp"
             await #expect(throws: EndpointError.notBegun("the move", reason: reason)) {
                 try await MessageMover { [uri] () throws(EndpointError) in [uri] }
                     .move(Self.order, at: shown.endpoint) { _ in }

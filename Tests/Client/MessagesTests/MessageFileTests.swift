@@ -80,7 +80,7 @@ struct MessageFileTests {
             let tally = try await broker.move(order)
             #expect(tally.moved == HoldStatus.maxMessages && tally.beyondLimit == 5)
             await #expect(
-                throws: EndpointError.notBegun("the move", reason: "\(folder.path)/saved exists; name a new file")
+                throws: EndpointError.notBegun("the move", reason: "\(folder.path)/saved exists; choose a new name")
             ) {
                 try await broker.move(order)
             }
@@ -130,7 +130,7 @@ struct MessageFileTests {
             let rest = try await broker.move(restore(path, folder, to: "small"))
             #expect(
                 rest.firstLine == 5
-                    && rest.problem?.hasPrefix("line 7 of \(path) is no saved message: it has no vhost; repair it")
+                    && rest.problem?.hasPrefix("line 7 of \(path) is not a saved message: it has no vhost; fix it")
                         == true
             )
             #expect(try await broker.move(restore(path, folder)).moved == 6)

@@ -235,7 +235,7 @@ struct MessageMoverTests {
             try await broker.publish(3, to: "old")
             await #expect(
                 throws: EndpointError.notBegun(
-                    "the move", reason: "queue 'nope' in vhost '/' does not exist, or this user may not see it")
+                    "the move", reason: "queue 'nope' in vhost '/' does not exist, or is not visible to this user")
             ) {
                 try await broker.move(MoveOrder(from: Self.old, to: .queue("nope"), count: 3))
             }

@@ -59,7 +59,7 @@ struct TailPlanTests {
         expect("default exchange") { try Self.plan("direct", bound: [], name: "") }
         expect("instead of its queues") { try Self.plan("x-consistent-hash", bound: ["1"]) }
         expect("ignores keys") { try Self.plan("fanout", key: "a", bound: [""]) }
-        expect("name a key") { try Self.plan("direct", unroutable: true, bound: ["a"]) }
+        expect("specify a key") { try Self.plan("direct", unroutable: true, bound: ["a"]) }
         expect("more than 1000") { try Self.plan("direct", bound: (0...1_000).map { "\($0)" }) }
         expect("would delete it") { try Self.plan("topic", unroutable: true, bound: []) { $0.autoDelete = true } }
         expect("tail lost for them") {

@@ -59,7 +59,7 @@ struct ProxyRulesTests {
         "a setting that cannot be used names its variable and what to do, and never its password",
         arguments: [
             ("https://u:s3cret@p", "use http://, socks5:// or socks5h://"), ("socks4://p", "is not supported"),
-            ("socks5://u:s3cret@p", "a login at a SOCKS proxy"), ("http://u:s3cret@p:0", "not a proxy's address"),
+            ("socks5://u:s3cret@p", "logging in to a SOCKS proxy"), ("http://u:s3cret@p:0", "not a proxy's address"),
             ("http://s3cret:1/2@p", "not a proxy's address"), ("http://", "not a proxy's address"),
         ])
     func unusable(setting: String, words: String) {

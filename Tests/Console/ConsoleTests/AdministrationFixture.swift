@@ -34,7 +34,8 @@ extension Fixture {
 extension ActionCheck {
     /// The title of the dialog that each action of these panels opens.
     static let administration: [Action: String] = [
-        .addUser: "Add a user", .editUser: "Edit user app", .deleteUser: "Delete user?",
+        .addUser: "Add a user", .addWatcher: "Add a user who can only watch", .editUser: "Edit user app",
+        .deleteUser: "Delete user?",
         .setPermission: "Permission of app in /", .clearPermission: "Clear permission?",
         .setTopicPermission: "Topic permissions of app in /", .clearTopicPermission: "Clear topic permission?",
         .addVhost: "Add a vhost", .editVhost: "Edit vhost /", .deleteVhost: "Delete vhost?",

@@ -41,7 +41,8 @@ struct AdministrationTests {
     @Test(
         "the form of a user says what is wrong",
         arguments: [
-            ("capp\tx\tx", "this user exists"), ("cbob", "type a password"), ("cbob\tx\ty", "the same password again"),
+            ("capp\tx\tx", "this user already exists"), ("cbob", "type a password"),
+            ("cbob\tx\ty", "the same password again"),
             ("cbob\tx\tx\t ", "switch this off"), ("cbob\tx\tx\t\t\t3,", "a whole number"), ("c..", "cannot address"),
         ])
     func userProblems(typed: String, problem: String) throws {
@@ -67,7 +68,7 @@ struct AdministrationTests {
         for case .reread(let ticket, let mutation) in effects {
             _ = state.update(.reread(ticket, await mutation.readAnew(FixtureEndpoint())), at: state.now)
         }
-        #expect(state.screen.contains("It loses the tag administrator"))
+        #expect(state.screen.contains("It loses the administrator tag"))
         #expect(state.press([.tab, .enter]).sent?.words.title == "guest")
     }
 
@@ -98,7 +99,7 @@ struct AdministrationTests {
     @Test("LavinMQ is offered no topic permissions and no limits of users")
     func lavinMQ() throws {
         var state = try console(.permissions, product: .lavinMQ)
-        #expect(state.refusal(of: .setTopicPermission)?.hasSuffix("has no topic permissions") == true)
+        #expect(state.refusal(of: .setTopicPermission)?.hasSuffix("does not support topic permissions") == true)
         _ = state.press(keys(":users\ne"))
         #expect(state.form?.fields.last?.label == "tags")
     }

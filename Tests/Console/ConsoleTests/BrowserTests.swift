@@ -77,7 +77,7 @@ struct BrowserTests {
     @Test("marks count before the selection, and a filter takes the marks off what it hides")
     func marks() async throws {
         var state = try Given.browser()
-        _ = state.press([" ", " ", " "] + typed("/reason=rejected") + [.enter, .enter])
+        _ = state.press([" ", " ", " "] + typed("/reason=rejected") + [.enter])
         let asking = state.press([.control("d")])
         _ = await state.read(asking, QueueInfo(vhost: "/", name: "invoices"))
         #expect(state.prose.contains("2 messages: rejected from orders.eu: card declined."))
@@ -317,7 +317,7 @@ struct BrowserTests {
         let switching = state.press([.up, " "])
         #expect(state.press(["y"]).performed == nil, "the queue is read again first")
         _ = await state.read(switching, queue)
-        #expect(state.prose.contains("go to a copy, about 23M: \(state.copiesDirectory ?? "")/invoices-"))
+        #expect(state.prose.contains("are saved to a copy, about 23M: \(state.copiesDirectory ?? "")/invoices-"))
         let effects = state.press(["y"])
         let (mutation, order) = (try #require(effects.performed), try #require(effects.order))
         guard case .file(let path) = order.target else { throw EndpointError.malformed("\(order.target)") }

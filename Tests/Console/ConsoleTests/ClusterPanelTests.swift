@@ -140,7 +140,7 @@ func replicaForms() throws {
         mail.press([Key](repeating: "j", count: other) + [.enter, "L"]).allSatisfy {
             if case .perform = $0 { false } else { true }
         })
-    #expect(mail.status?.text == "move leader: only a quorum queue has members")
+    #expect(mail.status?.text == "move leader: only the members of a quorum queue can be changed here")
 }
 
 @Test("a member is removed only if a majority of the others is up, and the one that is down is offered first")
@@ -269,7 +269,7 @@ func probe() throws {
         return
     }
     _ = state.update(.reread(ticket, .success(.startingProbe)), at: state.now)
-    #expect(state.lines.contains { $0.contains("Through each named node a quorum queue is declared") })
+    #expect(state.lines.contains { $0.contains("Declares a quorum queue through each listed node") })
     #expect(state.press([.tab, .enter]) == [.perform(.startProbe(probeName))])
     var running = Fixture.monitor()
     running.probe = ProbeReading(probeName, at: 60_000)

@@ -34,16 +34,16 @@ func emptyCommand(line: String) throws {
 @Test(
     "a line that is no command says what is wrong and what would be right",
     arguments: [
-        ("purgee", "Unknown command :purgee. Did you mean :purge?"), ("  x", "Unknown command :x. Tab lists all."),
-        ("ex", ":ex may be :exchanges, :export, :export-definitions. Type more of it; Tab lists them."),
-        ("p", ":p may be :page-down, :page-up, :parameters and 12 more. Type more of it; Tab lists them."),
-        ("sort now", ":sort takes no argument."), ("vhost", ":vhost needs the name of a vhost."),
-        ("unlock ", ":unlock needs the endpoint's name."),
+        ("purgee", "Unknown command :purgee. Did you mean :purge?"), ("  x", "Unknown command :x. Tab lists them all."),
+        ("ex", ":ex matches :exchanges, :export, :export-definitions. Keep typing; Tab lists them."),
+        ("p", ":p matches :page-down, :page-up, :parameters and 12 more. Keep typing; Tab lists them."),
+        ("sort now", ":sort takes no argument."), ("vhost", ":vhost requires the name of a vhost."),
+        ("unlock ", ":unlock requires the endpoint's name."),
         ("refresh fast", ":refresh takes seconds from 0.5 to 60, not fast."),
         ("refresh 0.1", ":refresh takes seconds from 0.5 to 60, not 0.1."),
         ("refresh 1e2", ":refresh takes seconds from 0.5 to 60, not 1e2."),
         ("refresh nan", ":refresh takes seconds from 0.5 to 60, not nan."),
-        ("tour maybe", ":tour takes on or off, not maybe."), ("q! now", "Unknown command :q!. Tab lists all."),
+        ("tour maybe", ":tour takes on or off, not maybe."), ("q! now", "Unknown command :q!. Tab lists them all."),
     ])
 func commandErrors(line: String, text: String) {
     #expect {
@@ -82,7 +82,7 @@ func ambiguousObject() throws {
         })
     _ = state.press(":delete mail".map(Key.character) + [.enter])
     #expect(state.dialog == nil)
-    #expect(state.status?.text == "2 vhosts have mail. Choose one first: :vhost a, :vhost /.")
+    #expect(state.status?.text == "2 vhosts contain mail. Select one first: :vhost a, :vhost /.")
 }
 
 @Test(
@@ -171,7 +171,7 @@ func runningCommands() throws {
     #expect(try running("purge").effects.contains { if case .reread = $0 { true } else { false } })
     let failed = try running("nope").state
     #expect(failed.status?.outcome == .failed)
-    #expect(failed.lines[22] == " ! Unknown command :nope. Tab lists all.")
+    #expect(failed.lines[22] == " ! Unknown command :nope. Tab lists them all.")
 }
 
 @Test("an action that does not apply where the console is says where it does")

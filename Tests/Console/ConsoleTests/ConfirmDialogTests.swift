@@ -165,18 +165,18 @@ func rereading() {
 @Test(
     "clearing a policy says for which queues it counts, and of how many that is known",
     arguments: [
-        ([], 9, "It applies to no queue (of 9; 3.0s old)."),
-        (["a"], 9, "It applies to 1 queue (of 9; 3.0s old): a."),
-        (["a", "b", "c", "d", "e"], 9, "It applies to 5 queues (of 9; 3.0s old): a, b, c, d, e."),
+        ([], 9, "It applies to no queue (out of 9; 3.0s old)."),
+        (["a"], 9, "It applies to 1 queue (out of 9; 3.0s old): a."),
+        (["a", "b", "c", "d", "e"], 9, "It applies to 5 queues (out of 9; 3.0s old): a, b, c, d, e."),
         (
             ["a", "b", "c", "d", "e", "f", "g"], 1200,
-            "It applies to 7 queues (of 9 read, of 1,200; 3.0s old): a, b, c, d, e and 2 more."
+            "It applies to 7 queues (out of 9 checked, 1,200 in total; 3.0s old): a, b, c, d, e and 2 more."
         ),
     ])
 func policyRadius(queues: [String], total: Int, counted: String) throws {
     let policy = try #require(Fixture.policies.last)
     let reading = PolicyReach(policy: policy, queues: queues, read: 9, total: total)
-    let ends = "These settings end at once: max-length=100000 overflow=reject-publish."
+    let ends = "These settings are removed: max-length=100000 overflow=reject-publish."
     let next = queues.isEmpty ? [] : ["If another policy matches, that one applies instead."]
     #expect(reading.sentences(age: "3.0s old") == [counted, ends] + next)
 }

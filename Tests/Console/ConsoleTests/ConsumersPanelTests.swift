@@ -34,7 +34,7 @@ struct ConsumersPanelTests {
         #expect(state.press(["9", "G"]).contains(.monitor(.show(PanelID.consumers.resources))))
         #expect(
             state.texts[2...6] == [
-                "3 consumers", "QUEUE▲ TAG CLIENT CH ACK PREFETCH UNACKED NO ACK",
+                "3 consumers", "QUEUE▲ TAG CLIENT CH ACK PREF UNACKED LAST ACK",
                 "mail mailer order-taker 2 auto ∞ 0 -", "orders.eu eu-1 order-taker 1 manual 100 96 0.0s",
                 ">payments pay-2 Bunny 10.0.4.19:50000 3 manual 10 10 >60s!",
             ])

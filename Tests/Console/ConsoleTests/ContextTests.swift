@@ -33,7 +33,7 @@ import WarrenMessagesModel
         var state = try ContextFixture.console()
         #expect(state.commandCandidates.completions(of: "context st") == ["context staging"])
         _ = run("context stage", &state)
-        #expect(state.status?.text == "Unknown context stage. Tab lists all." && state.opening == nil)
+        #expect(state.status?.text == "Unknown context stage. Tab lists them all." && state.opening == nil)
     }
 
     @Test("keys that are typed while a context opens reach neither broker")
@@ -84,7 +84,7 @@ import WarrenMessagesModel
     @Test(
         "the form for a context says what is wrong",
         arguments: [
-            ("lab", "mq.example", "there is a context lab already"), ("new", "", "type the address"),
+            ("lab", "mq.example", "context lab already exists"), ("new", "", "type the address"),
             ("new", "ops:s3cret@mq", "type the user in the next field"), ("new", "mq:5672", "try mq:15672"),
             ("new", "http://mq", "use https, or allow plain HTTP"), ("new", "mq-a, mq-b", nil),
         ])
@@ -117,7 +117,8 @@ import WarrenMessagesModel
             state.switchContext(to: "staging").isEmpty && state.status?.text.contains("purge is at 0 of 1") == true)
         state.bulkRun = nil
         state.monitor.probe = ProbeReading(queue, at: 0)
-        #expect(state.switchContext(to: "staging").isEmpty && state.status?.text.contains("the probe runs") == true)
+        #expect(
+            state.switchContext(to: "staging").isEmpty && state.status?.text.contains("the probe is running") == true)
     }
 
     @Test("a move on another broker is shown with its context, cannot be stopped from here, and its end is told")

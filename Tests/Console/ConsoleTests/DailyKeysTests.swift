@@ -21,8 +21,10 @@ func allColumns() throws {
     _ = state.press(Array(repeating: .right, count: 12))
     #expect(state.lines[3].contains("VHOST") && state.lines[3].contains("CHANNEL"))
     var queues = try console()
-    _ = queues.press(["w", .right, .right, .right, .right, .right, .right])
-    #expect(queues.lines[3].contains("60s") && queues.lines[3].contains("TOTAL"))
+    _ = queues.press(["w"])
+    #expect(queues.lines[3].contains("TYPE") && queues.lines[3].contains("TREND"))
+    _ = queues.press(Array(repeating: .right, count: 20))
+    #expect(queues.lines[3].contains("POLICY") && queues.lines[3].contains("NAME"))
 }
 
 @Test("F holds the selected row at its line while the others move around it")
@@ -57,7 +59,7 @@ func copying() throws {
     var state = try console()
     #expect(state.press(["j", "y"]).contains(.copy("orders.eu")))
     var exchanges = try console(.exchanges)
-    #expect(exchanges.press(["y"]).isEmpty && exchanges.status?.text == "copy: it has no name")
+    #expect(exchanges.press(["y"]).isEmpty && exchanges.status?.text == "copy: the selection has no name")
     #expect(exchanges.press(["G", "y"]).contains(.copy("orders.unroute")))
 }
 

@@ -2,6 +2,7 @@ import Testing
 
 @testable import WarrenChanges
 @testable import WarrenConsoleApp
+@testable import WarrenConsoleKit
 @testable import WarrenMonitor
 @testable import WarrenOverviewPanels
 @testable import WarrenQueuePanels
@@ -55,12 +56,12 @@ struct DashboardTests {
         let expected: [DashboardBox: [String]] = [
             .messages: ["Messages", "in 2400/s", "out 1950/s", "ready 31.2k"],
             .confirms: [
-                "Confirms", "818/s", columns > 80 ? "waiting 37" : "37 waiting", "0 late",
+                "Confirms", "818/s", "37 waiting", "0 late",
                 "no confirms:" + (columns > 80 ? " order-taker, 360/s" : ""),
             ],
             .unacked: ["Unacked 212", "payments 10/10", "invoices 50"],
             .attention: ["Needs attention 3", "payments", "drops 12/s as unroutable:"],
-            .queues: ["Queues", "payments", "211", "orders.eu", "1900", "820 818"],
+            .queues: ["Queues", "payments", "211", "orders.eu", "1900", "+2.0"],
             .exchanges: [
                 "Exchanges", "orders", "820/s", "orders.eu 820/s", "✖ no queue", "no rate per",
             ],
@@ -152,7 +153,9 @@ struct DashboardTests {
         let line = try #require(state.verdict.alarms.first)
         #expect(state.alarms == ["stuck-consumer payments"] && line.effects.map(\.kind) == [.queueFull])
         #expect(line.severity == (overflow == "drop-head" ? .critical : .warning))
-        #expect(state.box(.attention)[2].contains(overflow == "drop-head" ? "drops its oldest" : "refuses 2.0/s"))
+        #expect(
+            state.box(.attention)[2].contains(
+                overflow == "drop-head" ? "drops its oldest" : "refuses publishes at 2.0/s"))
     }
 
     @Test("old dead letters are no alarm, and the key of their line sends them back")
@@ -225,7 +228,7 @@ struct DashboardTests {
         let state = try dashboard(160, 48) {
             $0.capabilities = EndpointCapabilities(product: .lavinMQ, version: "2.9.1")
         }
-        #expect(state.missing(["ack frames", "LavinMQ counts no waiting and no nacks"], in: .confirms).isEmpty)
+        #expect(state.missing(["ack frames", "LavinMQ does not report waiting or nacks"], in: .confirms).isEmpty)
         #expect(state.missing(["late", "refused", "confirmed"], in: .confirms).count == 3)
     }
 
@@ -251,9 +254,9 @@ struct DashboardTests {
         for span in ["10m", "1h", "1m"] {
             _ = state.update(.key("t"), at: state.now)
             #expect(state.missing(["Messages \(span)"], in: .messages).isEmpty)
-            shown.append(state.traffic(\.totals.publish)(span == "1h" ? 12 : 2))
+            shown.append(state.traffic("in", nil, .publish, \.publish).values(span == "1h" ? 12 : 2))
         }
-        #expect(shown[0] == [2_925, 3_050] && shown[2] == [3_075, 3_100])
+        #expect(shown[0] == [2_925, 3_050] && shown[2] == [3_087.5, 3_100])
         #expect(shown[1].map { $0 != nil } == [0, 0, 0, 1, 1, 1, 1, 1, 0, 1, 1, 1].map { $0 == 1 })
     }
 
@@ -290,7 +293,7 @@ struct DashboardTests {
         rig.handle(.news([OverviewPanel.change { $0.ranking.receive([hot], vhost: nil, at: now) }]))
         rig.pass(11)
         #expect(rig.state[OverviewPanel.self].dashboard.queues.prefix(2).map(\.id.name) == ["payments", "hot"])
-        #expect(rig.state.missing(["of 2,000", "900 900"], in: .queues).isEmpty && rig.pages == 0)
+        #expect(rig.state.missing(["of 2,000", "hot"], in: .queues).isEmpty && rig.pages == 0)
         var ranking = rig.state[OverviewPanel.self].ranking
         let requests = [100, 130, 131].map { ranking.follow(rig.state.monitor, at: .seconds($0)).count }
         #expect(requests == [0, 1, 0], "the broker ranks by rate every two minutes at most")

@@ -73,7 +73,7 @@ struct DefinitionsComparisonTests {
 
     @Test("a file in which only some items name their vhost is refused, and not poured into one vhost")
     func mixedVhosts() {
-        let reason = "some items of file name no vhost; add it to them"
+        let reason = "some items in file have no vhost; add one to each"
         #expect(throws: EndpointError.notBegun("the comparison", reason: reason)) {
             try compare(#"{"queues": [{"name": "a", "vhost": "other"}, {"name": "b"}]}"#, vhost: "v")
         }
@@ -97,8 +97,8 @@ struct DefinitionsComparisonTests {
         #expect(
             comparison.differences.map(\.line) == [
                 "+ queue new in v: type=classic",
-                "~ parameter federation-upstream up in v: uri: amqp://u:***@h → another password",
-                "! queue q in v: x-max-length: 5 → \"5\" (an existing queue keeps its settings; delete it first)",
+                "~ parameter federation-upstream up in v: uri: amqp://u:***@h → a different password",
+                "! queue q in v: x-max-length: 5 → \"5\" (an existing queue cannot be changed; delete it first)",
                 "! binding y → q in v (exchange y would be missing)", "= exchange x in v: type=topic",
             ])
     }
@@ -152,7 +152,7 @@ struct DefinitionsComparisonTests {
         #expect(throws: EndpointError.self) { try source(exports[1]).write(file: path) }
         #expect(try DefinitionsSource.read(file: path).definitions == source(exports[0]).definitions)
         for (text, reason) in [
-            (#"{"users": [{"name": 1}]}"#, "has a wrong value at users.0.name"),
+            (#"{"users": [{"name": 1}]}"#, "has an invalid value at users.0.name"),
             (#"{"password": s3cret"#, "is not JSON"),
             ("{}", "has no list of queues, users or other definitions"),
         ] {

@@ -78,7 +78,7 @@ struct ActionCheck {
             #expect(state.status?.text.hasPrefix("unbind: choose a binding") == true)
         case .undo:
             _ = press()
-            #expect(state.status?.text == "undo: nothing to undo; U lists the copies of messages")
+            #expect(state.status?.text == "undo: nothing to undo; U lists the safety copies")
         case .restartShovel, .restartLink, .enableFlag: checkPlugins()
         case .faster: #expect(press().isEmpty && state.status?.text == "faster: only in warren replay")
         case .savePast:
@@ -93,7 +93,7 @@ struct ActionCheck {
             #expect(OverviewPanel.focus(state) == (action == .nextBox ? .queues : .unacked))
         case .chartSpan:
             _ = press()
-            #expect(state[OverviewPanel.self].span == .tenMinutes)
+            #expect(state.chartSpan == .tenMinutes)
         case .mute:
             _ = state.press(["1", "j", "i", .enter])
             #expect(state.verdict.muted.map(\.problem.subject.name) == ["payments"])
@@ -113,6 +113,21 @@ struct ActionCheck {
         case .stopMove:
             _ = press()
             #expect(state.status?.text == "stop: no move, tail or drill is running")
+        case .fold:
+            _ = press()
+            #expect(state.lines[2].contains("folded"))
+        case .testRoute:
+            _ = press()
+            #expect(state.dialog is RouteTester)
+        case .openFile:
+            _ = press()
+            #expect(state.form?.title == "Open a file of messages")
+        case .takeAll, .restoreAll:
+            state = try ReadingFixture.browser()
+            _ = press()
+            #expect(
+                state.status?.text.contains(
+                    action == .takeAll ? "more messages than the browser has read" : "no file is open") == true)
         case .addContext:
             _ = press()
             #expect((state.dialog as? Form)?.title == "Add a context")
@@ -134,7 +149,7 @@ struct ActionCheck {
         switch action {
         case .columnsLeft:
             _ = press(after: [.right, .right])
-            #expect(state.queues.firstColumn == 1)
+            #expect(state.queues.firstColumn > 0 && state.lines[3] != before)
         default:
             _ = press()
             #expect(state.lines[3] != before)
@@ -180,8 +195,8 @@ struct ActionCheck {
             if case .monitor(.list(let page)) = $0 { page } else { nil }
         }
         switch action {
-        case .sortLeft: #expect(sorts.last?.sort == .state)
-        case .sortRight: #expect(sorts.last?.sort == .messagesUnacknowledged)
+        case .sortLeft: #expect(sorts.last?.sort == .type)
+        case .sortRight: #expect(sorts.isEmpty && state.lines[3].contains("TREND▼"))
         default: #expect(sorts.last?.sort == .messagesReady && sorts.last?.descending == false)
         }
     }

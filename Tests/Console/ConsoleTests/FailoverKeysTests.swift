@@ -175,7 +175,7 @@ func manyEvents() throws {
     _ = state.update(.monitor(next), at: next.time)
     var lines = state.picture()
     #expect(lines[11].contains("process died") && lines[12].contains("leader lost") && lines[14].contains("… 3 more"))
-    #expect(lines[16].contains("serves again") && lines[17].contains("back on warren2"))
+    #expect(lines[16].contains("is back in service") && lines[17].contains("back on warren2"))
     _ = state.press([.tab, "G"])
     lines = state.picture()
     #expect(lines[17].hasPrefix("│>") && lines[17].contains("back on warren2"))

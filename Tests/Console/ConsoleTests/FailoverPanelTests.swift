@@ -144,7 +144,7 @@ func firstPoll() throws {
         size: Size(columns: 80, rows: 24), panel: .failover
     ).text.split(separator: "\n")
     #expect(lines[0].contains("✖ rabbit@mq-2 down  "))
-    #expect(lines.contains { $0.hasPrefix("╭─ rabbit@mq-2 is down since before the console started. ─") })
+    #expect(lines.contains { $0.hasPrefix("╭─ rabbit@mq-2 has been down since before the console started. ─") })
     #expect(lines.contains { $0.hasPrefix("│ mail classic") && $0.hasSuffix(" down │") })
 }
 

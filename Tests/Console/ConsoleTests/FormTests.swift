@@ -7,7 +7,7 @@ import Testing
 private func declared(_ arguments: String) throws -> (ConsoleState, Mutation) {
     var state = try Fixture.console(monitor: Fixture.objects())
     state.enter(text: "cjobs")
-    _ = state.press(Array(repeating: .tab, count: 5))
+    _ = state.press(Array(repeating: .tab, count: 8))
     state.enter(text: arguments)
     let sent = state.press([.enter, .enter]).compactMap {
         if case .perform(let mutation) = $0 { mutation } else { nil }
@@ -25,8 +25,8 @@ func refusedFormComesBack() throws {
     var (state, mutation) = try declared("x-max-length=5")
     _ = state.update(.performed(mutation, .failure(.refused("queue 'jobs'", reason: reason))), at: state.now)
     let form = try #require(state.form)
-    #expect(form.fields.map(\.text) == ["jobs", "/", "classic", "yes", "no", "x-max-length=5"])
-    #expect(form.focus == 5)
+    #expect(form.fields.map(\.text) == ["jobs", "/", "classic", "no", "", "", "yes", "no", "x-max-length=5"])
+    #expect(form.focus == 8)
     #expect(state.lines.contains { $0.contains("The broker refused") } && state.lines.contains { $0.contains(" end ") })
 }
 
@@ -58,18 +58,18 @@ func acceptedForm(result: Result<MutationResult, EndpointError>) throws {
 @Test(
     "arguments are checked before they are sent",
     arguments: [
-        ("x-delivery-limit=3,", "x-delivery-limit: '3,' is no whole number"),
-        ("x-message-ttl=60s", "x-message-ttl: '60s' is no whole number of milliseconds"),
+        ("x-delivery-limit=3,", "x-delivery-limit: '3,' is not a whole number"),
+        ("x-message-ttl=60s", "x-message-ttl: '60s' is not a whole number of milliseconds"),
         ("x-expires=0", "x-expires: '0' is less than 1"),
-        ("x-overflow=drop", "x-overflow: 'drop' is none of drop-head, reject-publish, reject-publish-dlx"),
+        ("x-overflow=drop", "x-overflow: 'drop' is not one of drop-head, reject-publish, reject-publish-dlx"),
         ("x-single-active-consumer=yes", "x-single-active-consumer: 'yes' is neither true nor false"),
-        ("x-max-age=7d", "x-max-age: '7d' is no age such as 7D or 12h"),
-        ("x-max-age=", "x-max-age: '' is no age such as 7D or 12h"),
+        ("x-max-age=7d", "x-max-age: '7d' is not an age such as 7D or 12h"),
+        ("x-max-age=", "x-max-age: '' is not an age such as 7D or 12h"),
         ("max-length=5", "unknown name max-length. Did you mean x-max-length?"),
         ("x-max-lenght=5", "unknown name x-max-lenght. Did you mean x-max-length?"),
         ("mesage_ttl=5", "unknown name mesage_ttl. Did you mean x-message-ttl?"),
         ("x_max_length=5", "unknown name x_max_length. Did you mean x-max-length?"),
-        ("a=1 a=2", "a is there twice"), ("a=[1, 2", "a: [1, 2 is not valid JSON"), ("=1", "'=1' is not name=value"),
+        ("a=1 a=2", "a appears twice"), ("a=[1, 2", "a: [1, 2 is not valid JSON"), ("=1", "'=1' is not name=value"),
     ])
 func badArguments(text: String, problem: String) {
     #expect(throws: Form.Problem(.arguments, problem)) {
@@ -109,12 +109,12 @@ func completingNames() throws {
 func completingArguments() throws {
     var state = try Fixture.console(monitor: Fixture.objects())
     #expect(state.press(["c"]) == [.monitor(.show(PanelID.queues.resources.union([.list(.exchanges)])))])
-    _ = state.press(Array(repeating: .tab, count: 5))
+    _ = state.press(Array(repeating: .tab, count: 8))
     for word in ["overf", "r", " letter-ex", "au"] {
         state.enter(text: word)
         _ = state.press([.right])
     }
-    #expect(state.form?.fields[5].text == "x-overflow=reject-publish x-dead-letter-exchange=audit")
+    #expect(state.form?.fields[.arguments].text == "x-overflow=reject-publish x-dead-letter-exchange=audit")
 }
 
 @Test("a password is shown as stars")
@@ -148,10 +148,10 @@ func refusalOfAnotherObject() throws {
 @Test("the shortest name is completed first, and the form names the unit of the value")
 func shortestFirst() throws {
     var state = try Fixture.console(monitor: Fixture.objects())
-    _ = state.press(["c"] + Array(repeating: .tab, count: 5))
+    _ = state.press(["c"] + Array(repeating: .tab, count: 8))
     state.enter(text: "max-l")
     _ = state.press([.right])
-    #expect(state.form?.fields[5].text == "x-max-length=")
+    #expect(state.form?.fields[.arguments].text == "x-max-length=")
     state.enter(text: "5 x-message-ttl=")
     #expect(state.lines.contains { $0.contains("x-message-ttl is in milliseconds") })
 }

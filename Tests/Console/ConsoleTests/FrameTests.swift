@@ -15,22 +15,22 @@ func listAt80() throws {
              mq.example:15672  RabbitMQ 3.10.8  vhost:all  nodes 3/3   ▲ 2 warnings  ● live
              1 Overview  2[Queues] 3 Exchanges  4 Connections  6 Nodes  7 Failover  o More
             ╭─ 9 queues ──────────────────────────────────────── ready 31.2k  unacked 212 ─╮
-            │ NAME                   TYPE     STATE    READY▼  UNACKED   IN/s  OUT/s  CONS │
-            │ invoices               quorum   running   28.4k       50    310    190     1 │
-            │ orders.eu              quorum   running    1900       96    820    818     3 │
-            │ orders.us              quorum   running     640       41    610    612     3 │
-            │>payments               classic  running     211   10/10!    2.0      0     1 │
-            │ orders.eu.d…ead-letter classic  running      57        0      0      0     0 │
-            │ audit.tx               classic  running      12        3     88     88     1 │
-            │ mail                   classic  running       4       12    240    239     1 │
-            │ amq.gen-7fQ…z0Lk3vB9wA classic  idle          0        0      0      0     1 │
-            │ reports                –        –             –        –      –      –     – │
+            │ NAME                            READY▼  NET/s  UNACKED   IN/s   OUT/s   CONS │
+            │ invoices                         28.4k    +10       50    310     190      1 │
+            │ orders.eu                         1900      0       96    820     818      3 │
+            │ orders.us                          640      0       41    610     612      3 │
+            │>payments                           211   +2.0   10/10!    2.0       0      1 │
+            │ orders.eu.de.retail.dead-letter     57      0        0      0       0      0 │
+            │ audit.tx                            12      0        3     88      88      1 │
+            │ mail                                 4      0       12    240     239      1 │
+            │ amq.gen-7fQ2cXyTz0Lk3vB9wA           0      0        0      0       0      1 │
+            │ reports                              –      –        –      –       –      – │
             ╰──────────────────────────────────────────────────────────────────────────────╯
             ╭─ payments ───────────────────────────────────────────────────────────────────╮
             │ payments: no ack for 4m from 10.0.4.17:50112, which holds 10 messages; 211   │
             │ ready.                                                                       │
             """)
-    #expect(state.texts[18] == "Ready 211 Unacked 10 In 2.0/s Out 0/s" && state.lines[22].isEmpty)
+    #expect(state.texts[19] == "ready 211" && state.lines[22].isEmpty)
     #expect(state.lines[23] == " enter open  c declare  p purge  ^d delete  / filter  s sort     ? help  q quit")
 }
 
@@ -42,10 +42,10 @@ func listAt40() throws {
              mq.example:15672           ▲ 2  ● live
              1 Overview  2[Queues] o More    ? help
             ╭─ 9 queues  ready 31.2k  unacked 212 ─╮
-            │ NAME        STATE    READY▼  UNACKED │
-            │>invoices    running   28.4k       50 │
-            │ orders.eu   running    1900       96 │
-            │ orders.us   running     640       41 │
+            │ NAME                 READY▼  UNACKED │
+            │>invoices              28.4k       50 │
+            │ orders.eu              1900       96 │
+            │ orders.us               640       41 │
             ╰──────────────────────────────────────╯
 
              enter open              ? help  q quit
@@ -85,11 +85,11 @@ func everySize(columns: Int, rows: Int) throws {
 @Test("wide screens have more columns and the charts of the selected queue")
 func wide() throws {
     let at120 = try Fixture.console(columns: 120, rows: 40).texts
-    #expect(at120[3].contains("OUT/s ACKED/s CONSUMERS"))
+    #expect(at120[3].contains("TYPE READY▼ TREND NET/s OUTLOOK UNACKED IN/s OUT/s CONSUMERS"))
     #expect(at120[14] == "invoices")
-    #expect(at120.contains("Ready 28.4k Unacked 50 In 310/s Out 190/s Acked 190/s"))
+    #expect(at120.contains("in 310/s out 190/s acked 190/s unacked 50") && at120.contains("ready 28.4k"))
     let at200 = try Fixture.console(columns: 200, rows: 48).texts
-    #expect(at200[3].contains("60s") && at200[3].contains("BYTES MEMORY NODE POLICY"))
+    #expect(at200[3].contains("TREND") && at200[3].contains("BYTES MEMORY NODE POLICY"))
     #expect(at200.contains { $0.contains("rabbit@mq-1") })
 }
 
@@ -110,7 +110,7 @@ func detail() throws {
     #expect(state.texts[2] == "queue payments")
     #expect(lines[3] == " state running  ready 211  unacked 10/10!  consumers 1  bytes –  memory 140k")
     #expect(lines[4] == " vhost /  classic, durable  on rabbit@mq-1")
-    #expect(state.texts[8] == "Ready 211 Unacked 10 In 2.0/s Out 0/s")
+    #expect(state.texts[8] == "in 2.0/s out 0/s acked 0/s unacked 10")
     #expect(lines.contains("   CLIENT              PREFETCH  ACK USER TAG"))
     #expect(lines.contains("   10.0.4.17:50112 (1)       10  yes pay  pay-2"))
     #expect(lines[23].contains("esc back"))
@@ -142,8 +142,8 @@ func stale() throws {
     _ = state.update(.tick, at: .seconds(94))
     let frame = state.render()
     #expect(frame.line(0).hasSuffix("▲ stale 34s"))
-    #expect(frame[34, 6].style == state.theme.style(.stale))
-    #expect(state.previewLines[0].contains("gave no complete answer within 5 s"))
+    #expect(frame[38, 6].style == state.theme.style(.stale))
+    #expect(state.previewLines[0].contains("did not finish responding within 5 s"))
 }
 
 @Test("an unreachable broker keeps its last figures on the screen, with the reason and the way on")
@@ -157,7 +157,7 @@ func unreachable() throws {
     #expect(lines[0].hasSuffix("✖ unreachable 34s"))
     #expect(lines[4].contains("invoices"))
     #expect(state.previewLines[0].contains("http://mq.example:15672 cannot be reached (connection refused)"))
-    #expect(state.render()[34, 6].style == state.theme.style(.stale))
+    #expect(state.render()[38, 6].style == state.theme.style(.stale))
 }
 
 @Test("before the first answer the list says whom it asks")
@@ -198,7 +198,7 @@ func hostileNames() throws {
 func snapshot() throws {
     let settings = ConsoleSettings(themes: try ThemeLibrary(wanted: nil, environment: [:]))
     let text = Snapshot(of: Fixture.monitor(), settings: settings, size: Size(columns: 80, rows: 24)).text
-    #expect(text.contains("\n│ invoices               quorum   running   28.4k"))
+    #expect(text.contains("\n│ invoices                         28.4k"))
     #expect(!text.contains(">") && !text.contains("quit"))
 }
 
@@ -239,7 +239,7 @@ func absentCounters() throws {
     queue.messageStats?.deliverGet = nil
     queue.messageStats?.ack = nil
     let texts = try Fixture.console(columns: 120, rows: 40, monitor: Fixture.monitor(queues: [queue])).texts
-    #expect(texts.contains("In 5.0/s Out 0/s Acked 0/s"))
+    #expect(texts.contains("in 5.0/s out 0/s acked 0/s ready 3 unacked 0"))
     #expect(texts[4].contains(" 5.0 0 0 "))
 }
 

@@ -44,17 +44,21 @@ func emptyKeyFile(text: String) throws {
 @Test(
     "whatever is wrong with a key file is reported with line, field and reason",
     arguments: [
-        ("up: k\nprge: x", [2], ["prge"], "there is no such action; : and Tab list all"),
+        ("up: k\nprge: x", [2], ["prge"], "there is no such action; : then Tab lists them all"),
         ("purge: alt-x", [1], ["purge"], "there is no key 'alt-x'"),
         ("purge: ctrl-i", [1], ["purge"], "cannot tell 'ctrl-i' from 'tab'"),
         ("purge: ctrl-m", [1], ["purge"], "from 'enter'"), ("purge: Control-J", [1], ["purge"], "from 'enter'"),
         ("purge: ^h", [1], ["purge"], "from 'backspace'"), ("purge: ctrl-[", [1], ["purge"], "from 'esc'"),
         ("purge:", [1], ["purge"], "a key or a list of keys is expected"),
         ("purge: { key: x }", [1], ["purge"], "a key or a list of keys is expected"),
-        ("- purge", [1], [nil], "the names of actions"), ("purge: [", [2], [nil], "not YAML"),
-        ("quit: []", [1], ["quit"], "needs a key"), ("back: []\ncommand: []", [1, 2], ["back", "command"], "needs"),
-        ("purge: c", [1], ["purge"], "'c' is 'declare' already in Overview, Queues; give one of them another key"),
-        ("pause: X\nredraw:\n  - X\n", [3], ["redraw"], "'X' is 'pause' already in"),
+        ("- purge", [1], [nil], "action names"), ("purge: [", [2], [nil], "not YAML"),
+        ("quit: []", [1], ["quit"], "requires a key"),
+        ("back: []\ncommand: []", [1, 2], ["back", "command"], "requires"),
+        (
+            "purge: c", [1], ["purge"],
+            "'c' is already bound to 'declare' in Overview, Queues; give one of them another key"
+        ),
+        ("pause: N\nredraw:\n  - N\n", [3], ["redraw"], "'N' is already bound to 'pause' in"),
         ("purge: [alt-x, Q]\n\nnope: 1\npause: up", [1, 3, 4], ["purge", "nope", "pause"], "there is no"),
     ] as [(String, [Int], [String?], String)])
 func keyFileErrors(text: String, lines: [Int], fields: [String?], reason: String) {
@@ -81,8 +85,8 @@ func keyFilePlaces() throws {
     try "pause: Z".write(to: own, atomically: true, encoding: .utf8)
     #expect(try KeyMap.load(path: nil, environment: environment).keys(of: .pause) == ["Z"])
     let other = folder.appending(path: "other.yaml")
-    try "pause: X".write(to: other, atomically: true, encoding: .utf8)
-    #expect(try KeyMap.load(path: other.path, environment: environment).keys(of: .pause) == ["X"])
+    try "pause: N".write(to: other, atomically: true, encoding: .utf8)
+    #expect(try KeyMap.load(path: other.path, environment: environment).keys(of: .pause) == ["N"])
     #expect(throws: KeyFileErrors.self) { try KeyMap.load(path: folder.path + "/none.yaml", environment: [:]) }
     try Data([0xFF, 0xFE]).write(to: own)
     #expect {
@@ -95,11 +99,11 @@ func keyFilePlaces() throws {
 @Test("dispatch, footer, help, tabs and mouse follow the keys that are bound")
 func reboundConsole() throws {
     let map = try KeyFile.parse(
-        "purge: X\nhelp: F2\noverview: F3\nup: W\ndown: Y\nopen: O\nproblems: []\n", file: "keys.yaml")
+        "purge: X\nhelp: F2\noverview: F3\nup: H\ndown: Y\nopen: D\nproblems: []\n", file: "keys.yaml")
     var state = try Fixture.console(columns: 90, keys: map)
     #expect(state.lines[1].hasPrefix(" F3 Overview  2[Queues]") && state.lines[1].hasSuffix("F2 help"))
     #expect(state.lines[23].contains("X purge") && state.lines[23].contains("F2 help"))
-    _ = state.press(["Y", "Y", "W"])
+    _ = state.press(["Y", "Y", "H"])
     #expect(state.queues.selection?.name == "orders.eu")
     _ = state.press(["p"])
     #expect(state.dialog == nil)
@@ -112,8 +116,8 @@ func reboundConsole() throws {
     }
     _ = state.press([.function(2)])
     let help = HelpScreen.lines(for: state, width: 80)
-    #expect(help.contains(.item(keys: "X", text: "remove the queue's ready messages", isBarred: false)))
-    #expect(help.contains(.item(keys: ":problems", text: "only rows that need attention", isBarred: false)))
+    #expect(help.contains(.item(keys: "X", text: "purge the queue's ready messages", isBarred: false)))
+    #expect(help.contains(.item(keys: ":problems", text: "show only rows that need attention", isBarred: false)))
     _ = state.press([.escape, "X"])
     guard state.dialog is ConfirmDialog else {
         Issue.record("the purge was not asked for")
@@ -132,6 +136,6 @@ func keyFileReason() throws {
     }
     let state = ConsoleState(settings: settings, monitor: Fixture.monitor(), size: Size(columns: 80, rows: 24))
     let said = state.lines.joined(separator: " ").split(separator: " ").joined(separator: " ")
-    #expect(said.contains("! purge: there is no key 'alt-x'; write a, space, ctrl-d, F1, esc,"))
+    #expect(said.contains("! purge: there is no key 'alt-x'; try a, space, ctrl-d, F1, esc,"))
     #expect(said.contains("(\(path):2)"))
 }

@@ -58,11 +58,11 @@ private func lists(_ effects: [Effect]) -> [QueuePageRequest] {
 @Test("sorting: by column, by menu, inverted")
 func sorting() throws {
     var state = try Fixture.console()
-    #expect(lists(state.press([">"])).last?.sort == .messagesUnacknowledged)
-    #expect(lists(state.press(["<", "<"])).last?.sort == .state)
+    #expect(lists(state.press([">", ">"])).last?.sort == .messagesUnacknowledged)
+    #expect(lists(state.press(["<", "<", "<"])).last?.sort == .name)
     #expect(state.pageRequest.descending == false)
     #expect(lists(state.press(["I"])).last?.descending == true)
-    let chosen = lists(state.press(["s", "j", "j", .enter])).last
+    let chosen = lists(state.press(["s", "j", "j", "j", "j", "j", .enter])).last
     #expect(chosen?.sort == .messages && chosen?.descending == true)
     #expect(lists(state.press(["s", .enter])).last?.descending == false)
     #expect(state.press(["s", .escape]) == [])
@@ -73,7 +73,7 @@ func sorting() throws {
 func unsorted() throws {
     var monitor = Fixture.monitor()
     monitor.queues.value?.isUnsorted = true
-    #expect(try Fixture.console(monitor: monitor).lines[2].contains("sorted here: the broker could not sort"))
+    #expect(try Fixture.console(monitor: monitor).lines[2].contains("sorted locally: the broker could not sort"))
 }
 
 /// A console on a broker whose queues do not fit one page.
@@ -162,7 +162,7 @@ func declaring() throws {
     #expect(state.lines.contains { $0.contains("a queue needs a name") })
     effects = state.press(["a", "m", "q", ".", "x", .enter])
     #expect(effects == [])
-    #expect(state.lines.contains { $0.contains("belong to the broker") })
+    #expect(state.lines.contains { $0.contains("are reserved") })
     effects = state.press([.control("u"), "j", "o", "b", "s", .enter, .enter])
     #expect(
         effects.first == .perform(.declareQueue(QueueID(vhost: "/", name: "jobs"), QueueSettings())))
@@ -174,8 +174,10 @@ func form() throws {
     var form = Form.declareQueue(vhost: "/", endpoint: .init(product: .rabbitMQ, version: "4.3.6"), at: .zero)
     let later = Duration.seconds(1)
     form.paste(String(repeating: "é", count: 128))
-    #expect(form.problem?.text == "256 bytes; a name has at most 255")
-    for key in [Key.backspace, "x", .tab, .tab, .right, .tab, " "] { _ = form.pressed(key, at: later) }
+    #expect(form.problem?.text == "256 bytes; the limit for a name is 255")
+    for key in [Key.backspace, "x", .tab, .tab, .right, .tab, .tab, .tab, .tab, " "] {
+        _ = form.pressed(key, at: later)
+    }
     #expect(form.problem == Form.Problem(.durable, "a quorum queue is always durable"))
     for key in [Key.character(" "), .tab, .tab] { _ = form.pressed(key, at: later) }
     form.paste("x-max-length=5 broken")

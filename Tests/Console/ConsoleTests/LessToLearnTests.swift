@@ -32,10 +32,10 @@ private func helpSearch() throws {
     var state = try Fixture.console()
     _ = state.press(["?"])
     var text = state.render().text
-    #expect(text.contains("remove the queue's ready messages") && !text.contains("every exchange"))
+    #expect(text.contains("purge the queue's ready messages") && !text.contains("every exchange"))
     _ = state.enter(text: "/PURGE ready")
     text = state.render().text
-    #expect(text.contains("remove the queue's ready messages") && !text.contains("declare a queue"))
+    #expect(text.contains("purge the queue's ready messages") && !text.contains("declare a queue"))
     #expect(
         HelpScreen.lines(for: state, width: 120, matching: "power loss").prefix(2) == [
             .head("In Nodes"), .item(keys: "f", text: Action.faultMenu.description, isBarred: false),

@@ -38,7 +38,8 @@ func writeGuard() {
     var lock = Lock(name: "mq-1", isLoopback: false)
     #expect(WriteGuard(isReadOnly: true, lock: .open).refusal(at: .zero)?.contains("read-only") == true)
     #expect(
-        WriteGuard(isReadOnly: false, lock: lock).refusal(at: .zero) == "mq-1 is locked; :unlock mq-1 opens it for 15m")
+        WriteGuard(isReadOnly: false, lock: lock).refusal(at: .zero)
+            == "mq-1 is locked; :unlock mq-1 unlocks it for 15m")
     #expect(WriteGuard(isReadOnly: false, lock: .open).refusal(at: .zero) == nil)
     _ = lock.unlock("mq-1", at: .zero)
     #expect(WriteGuard(isReadOnly: false, lock: lock).refusal(at: .zero) == nil)
@@ -71,5 +72,5 @@ func lockClosesMeanwhile() throws {
     }
     let effects = state.press([.tab, .enter])
     #expect(!effects.contains { if case .perform = $0 { true } else { false } })
-    #expect(state.status?.text == "purge: mq-1 is locked; :unlock mq-1 opens it for 15m")
+    #expect(state.status?.text == "purge: mq-1 is locked; :unlock mq-1 unlocks it for 15m")
 }

@@ -43,26 +43,30 @@ import Testing
         #expect(values([0, 1, 60]) == [1, nil, nil, nil, nil, 1] && values([-30, 0, 30]) == [1, 1, 1, 1, 1, 1])
     }
 
-    @Test("the sparklines of 306 and of 61,500 messages differ, and the head says their scale")
+    @Test("each trend has its own scale, and a constant has none")
     func sparklines() throws {
-        let queues = [("few", 306), ("many", 61_500)].map {
-            Fixture.queue($0.0, "classic", ready: $0.1, unacked: 0, rates: (0, 0, 0), consumers: 1)
+        let state = try Fixture.console(columns: 120, rows: 40)
+        let trends = ["invoices", "payments", "orders.eu.de"].map { name in
+            state.lines.first { $0.contains(name) }?.filter { ("⠁"..."⣿").contains($0) } ?? ""
         }
-        let lines = try Fixture.console(columns: 120, rows: 40, monitor: Fixture.monitor(queues: queues)).lines
-        #expect(lines[3].contains("0–80k") && lines[4].contains("▆▆▆▆▆▆") && lines[5].contains("▁▁▁▁▁▁"))
+        #expect(trends[0] == trends[1] && trends[0].hasPrefix("⣀") && trends[0].hasSuffix("⠉") && trends[2].isEmpty)
     }
 
-    @Test("at 200×55 the boxes fill the panel, and tabs, heads, values and node names are whole words")
+    @Test("at 200×55 the boxes have the whole width, and tabs, heads, values and node names are whole words")
     func wholeWords() throws {
         let wanted: [(PanelID, [String])] = [
-            (.queues, ["1 Overview", "8 Policies", "9 Consumers", "TYPE", "STATE", "CONSUMERS", "quorum", "durable"]),
+            (
+                .queues,
+                ["1 Overview", "8 Policies", "9 Consumers", "TYPE", "OUTLOOK", "CONSUMERS", "quorum", "durable"]
+            ),
             (.channels, ["MODE", "PREFETCH", "UNCONFIRMED", "confirms"]), (.exchanges, ["FEATURES", "durable"]),
             (.nodes, ["MEMORY/LIMIT", "rabbit@mq-3"]),
         ]
         for (panel, words) in wanted {
             let frame = try Fixture.console(columns: 200, rows: 55, monitor: Screens.monitor(), panel: panel).render()
             let (text, rows) = (frame.text, (2..<53).map(frame.line))
-            #expect(words.allSatisfy(text.contains) && rows.allSatisfy { $0.count == 200 }, "\(text)")
+            #expect(
+                words.allSatisfy(text.contains) && rows.allSatisfy { $0.count == 200 || !$0.contains("│") }, "\(text)")
         }
     }
 
@@ -72,7 +76,7 @@ import Testing
         let heads = try [PanelID.queues, .exchanges].map { try Fixture.console(monitor: monitor, panel: $0).texts[3] }
         #expect(
             heads == [
-                "NAME TYPE STATE READY▼ UNACKED IN/s OUT/s CONSUMERS",
+                "NAME READY▼ NET/s OUTLOOK UNACKED IN/s OUT/s CONSUMERS",
                 "EXCHANGE▲ TYPE FEATURES ALTERNATE IN/s OUT/s IN",
             ])
     }
@@ -81,24 +85,24 @@ import Testing
     func preview() throws {
         let lines = try Fixture.console(columns: 200, rows: 55).lines
         #expect(lines[14].hasPrefix("╭─ invoices ─") && lines[15].hasPrefix(" invoices: "))
-        #expect(lines[51].contains("████") && lines.contains { $0.hasPrefix("╭─ Ready 28.4k ─") })
+        #expect(lines.contains { $0.hasPrefix("╭─ Backlog 1m ─") } && lines.contains { $0.contains(/^ 278\d\d ⣀/) })
     }
 
     @Test(
-        "at 200×55 an object's charts leave room for related tables",
+        "at 200×55 queues are listed under another object only if they belong to it",
         arguments: [
-            (PanelID.exchanges, "╭─ Queues "), (.consumers, "╭─ Queues "), (.connections, "╭─ Queues "),
+            (PanelID.exchanges, nil), (.consumers, nil), (.connections, nil),
             (.nodes, "╭─ Queues led by rabbit@mq-1 "),
         ])
-    func relatedTables(panel: PanelID, title: String) throws {
+    func relatedTables(panel: PanelID, title: String?) throws {
         let frame = try Fixture.console(columns: 200, rows: 55, monitor: Screens.monitor(), panel: panel).render()
-        #expect(frame.text.contains(title), "\(frame.text)")
+        #expect(frame.text.contains(title ?? "╭─ Queues ") == (title != nil), "\(frame.text)")
     }
 
-    @Test("charts write their scale as sparklines do")
+    @Test("a chart of rates starts at zero, and has a time axis")
     func scales() throws {
-        let frame = try Fixture.console(columns: 200, rows: 55, monitor: Screens.monitor(), panel: .exchanges).render()
-        #expect(frame.text.contains("0–3k/s · last 60s"), "\(frame.text)")
+        let frame = try Fixture.console(columns: 200, rows: 55, monitor: Screens.monitor(), panel: .overview).render()
+        #expect(frame.text.contains(/(?s)│ 3k .*│  0 .* now │/), "\(frame.text)")
     }
 
     @Test("a status message of two lines covers no border")
@@ -184,7 +188,7 @@ import Testing
         if panel == .overview { _ = state.press([.tab]) }
         let frame = state.render()
         let row = try #require((0..<40).first { frame.line($0).hasPrefix("│>") })
-        let blocks = (0..<120).map { frame[$0, row] }.filter { ("▁"..."█").contains($0.text) }
+        let blocks = (0..<120).map { frame[$0, row] }.filter { ("⠁"..."⣿").contains($0.text) }
         #expect(!blocks.isEmpty && !blocks.contains { $0.style.attributes.contains(.reverse) })
     }
 

@@ -38,7 +38,7 @@ struct MajorityTests {
     func refused() throws {
         var state = try Fixture.console(monitor: cluster(down: 2))
         for action in [Action.declareQueue, .deleteQueue, .bind, .setPolicy, .addUser, .deleteVhost] {
-            #expect(state.refusal(ofAnyPlace: action) == "the cluster has no majority: 1 of 3 nodes serve, 2 must")
+            #expect(state.refusal(ofAnyPlace: action) == "the cluster has no majority: 1 of 3 nodes serving, 2 needed")
         }
         for action in [Action.purgeQueue, .browse, .publish] { #expect(state.refusal(of: action) == nil) }
         _ = state.press(["j"])
@@ -74,7 +74,7 @@ struct MajorityTests {
         #expect(!state.update(.tick, at: state.now + .seconds(5)).contains(.verify(mutation)))
         #expect(state.update(.monitor(cluster(down: 0)), at: state.now).contains(.verify(mutation)))
         _ = state.update(.verified(mutation, isDone: true), at: state.now)
-        #expect(state.status?.text == "delete mail: carried out, seen after 30m" && state.unknownResultLine == nil)
+        #expect(state.status?.text == "delete mail: applied, confirmed after 30m" && state.unknownResultLine == nil)
     }
 
     @Test("a change that a cluster with a majority does not show for 90 s was not carried out")
@@ -85,7 +85,7 @@ struct MajorityTests {
             #expect(state.unknownResultLine != nil)
         }
         _ = state.update(.verified(mutation, isDone: false), at: state.now + .seconds(1))
-        #expect(state.status?.text.hasPrefix("delete mail: not carried out") == true && state.unknownResultLine == nil)
+        #expect(state.status?.text.hasPrefix("delete mail: not applied") == true && state.unknownResultLine == nil)
     }
 
     @Test("the same change is not sent twice, until the user stops waiting for the first")

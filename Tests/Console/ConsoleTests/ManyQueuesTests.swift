@@ -221,7 +221,7 @@ func namingBeyondThePage() throws {
         (rig.queues[4].vhost, rig.queues[4].name) = ("test", "q1999")
     }
     rig.type(":purge q1999\n")
-    #expect(rig.text.contains("2 vhosts have q1999"))
+    #expect(rig.text.contains("2 vhosts contain q1999"))
     rig.type(":purge q3\n")
     #expect(rig.state.queues.opened?.id == QueueID(vhost: "test", name: "q3"))
 }
@@ -258,7 +258,7 @@ func chartsBeginWithKeptSamples() throws {
     rig.pass(15)
     rig.type("1")
     rig.pass(6)
-    #expect(rig.chartsRead == [.queue(id), .overview])
+    #expect(rig.chartsRead == [.queueHour(id), .overview])
     #expect(rig.state.monitor.history.overview.first?.ready == 160)
 }
 

@@ -39,8 +39,8 @@ struct MovingMessagesTests {
         var state = try Fixture.console(monitor: Fixture.objects())
         for (to, only, problem) in [
             ("", "", "enter the target queue"), ("invoices", "", "the target must be another queue"),
-            ("attic", "age>2", "an age is a number with s, m, h or d, such as age>2h"),
-            ("attic", "reason=bad", "a reason is one of rejected, expired, maxlen, delivery_limit, failed"),
+            ("attic", "age>2", "the age must be a number with s, m, h or d, such as age>2h"),
+            ("attic", "reason=bad", "the reason must be one of rejected, expired, maxlen, delivery_limit, failed"),
         ] {
             _ = state.press(["M"])
             _ = type(to, &state)
@@ -83,7 +83,8 @@ struct MovingMessagesTests {
             state.status
                 == StatusMessage(
                     outcome: .failed,
-                    text: "move from invoices to attic: 5,000 messages moved; 3 stay: their user-id is another user's; "
+                    text: "move from invoices to attic: 5,000 messages moved; "
+                        + "3 stay: their user-id belongs to another user; "
                         + "up to 40 may be duplicated; the broker closed the connection; stopped"))
     }
 
@@ -92,7 +93,7 @@ struct MovingMessagesTests {
         var (state, tally) = (try Fixture.console(monitor: Fixture.objects()), MoveTally())
         let order = MoveOrder(from: Self.invoices, to: .origin)
         for reason in [
-            "the queue has no ready message", "7 stay: their headers do not name exactly one other queue that exists",
+            "the queue has no ready messages", "7 stay: their headers do not name exactly one other queue that exists",
         ] {
             _ = state.update(.performed(.move(order), .success(.moved(tally, by: order))), at: state.now)
             #expect(
@@ -117,7 +118,7 @@ struct MovingMessagesTests {
         let reasons = [
             "journal": "journal is a stream and drops headers that are lists or tables",
             "attic\n": "RabbitMQ drops line breaks from a name, and would use another object",
-            "gone": "queue 'gone' in vhost '/' does not exist, or this user may not see it",
+            "gone": "queue 'gone' in vhost '/' does not exist, or is not visible to this user",
         ]
         for (queue, reason) in reasons {
             await #expect(throws: EndpointError.notBegun("the move", reason: reason)) { try await plan(to: queue) }
@@ -141,7 +142,7 @@ struct MovingMessagesTests {
         let broker = EndpointCapabilities(product: .rabbitMQ, version: "4.3.6")
         let state = try Fixture.console(monitor: Fixture.monitor(queues: [queue], capabilities: broker))
         for action in [Action.purgeQueue, .deleteQueue] {
-            #expect(state.refusal(of: action) == "no URL can address the name '.'")
+            #expect(state.refusal(of: action) == "a URL cannot contain the name '.'")
         }
         #expect(state.refusal(of: .move) == nil)
     }

@@ -100,7 +100,7 @@ func refused() throws {
         monitor.connections = Sample()
         monitor.connections.error = .forbidden("the list of connections", tagNeeded: "monitoring")
     }
-    #expect(state.lines.contains { $0.contains("it needs the tag 'monitoring'") })
+    #expect(state.lines.contains { $0.contains("requires the 'monitoring' tag") })
     var other = state
     _ = other.press(["3"])
     #expect(other.lines.contains { $0.contains("orders.unroute") })
@@ -161,7 +161,7 @@ func deleteExchange() throws {
     let radius = BlastRadius.deleting(exchange: exchange, effects: SideEffects(bindings: bindings))
     _ = state.update(.reread(ticket, .success(radius)), at: state.now)
     #expect(state.lines.contains { $0.contains("Also deletes 3 bindings: orders → a, orders → b, orders → c.") })
-    #expect(state.lines.contains { $0.contains("820/s are published to it: the publishers' channels will be") })
+    #expect(state.lines.contains { $0.contains("820/s are published to it. The publishers' channels will be") })
     #expect(state.press([.enter]).isEmpty, "the focus starts on Cancel")
     _ = state.press([.control("d")])
     guard let dialog = state.dialog as? ConfirmDialog else { return }
@@ -259,7 +259,7 @@ func vhosts() throws {
     var state = try open(.exchanges) { monitor in
         monitor.vhosts = Sample(value: [VhostInfo(name: "/"), VhostInfo(name: "test")], sampledAt: .seconds(60))
     }
-    #expect(state.lines.contains { $0.contains("/ orders") }, "names stand with their vhost")
+    #expect(state.texts.contains { $0.contains("/ orders") }, "names stand with their vhost")
     let effects = state.press(["v", "j", "j", .enter])
     #expect(effects.contains { if case .monitor(.list(let request)) = $0 { request.vhost == "test" } else { false } })
     #expect(

@@ -55,18 +55,21 @@ struct OddQueuesTests {
 
     private static let flaws:
         [(type: QueueType, arguments: [String: JSONValue], policy: [String: JSONValue], flaw: String?)] = [
-            ("classic", ["x-max-length": 10], ["max-length": 500], "the argument's 10 holds"),
-            ("classic", ["x-message-ttl": 9_000], ["message-ttl": 500], "the policy's 500 holds"),
+            ("classic", ["x-max-length": 10], ["max-length": 500], "the argument's 10 takes precedence"),
+            ("classic", ["x-message-ttl": 9_000], ["message-ttl": 500], "the policy's 500 takes precedence"),
             ("classic", ["x-max-length": 10], ["max-length": 10], nil),
-            ("quorum", ["x-delivery-limit": -1], ["delivery-limit": 5], "the policy's 5 holds"),
-            ("classic", ["x-dead-letter-exchange": "a"], ["dead-letter-exchange": "b"], "the argument's a holds"),
+            ("quorum", ["x-delivery-limit": -1], ["delivery-limit": 5], "the policy's 5 takes precedence"),
+            (
+                "classic", ["x-dead-letter-exchange": "a"], ["dead-letter-exchange": "b"],
+                "the argument's a takes precedence"
+            ),
             (
                 "classic", ["x-max-length": 1, "x-overflow": "drop-head"], ["overflow": "reject-publish"],
-                "the argument's drop-head holds"
+                "the argument's drop-head takes precedence"
             ),
             (
                 "quorum", ["x-max-length": 1, "x-overflow": "reject-publish"], ["overflow": "drop-head"],
-                "the policy's drop-head holds"
+                "the policy's drop-head takes precedence"
             ),
             (
                 "quorum", ["x-max-length": 1, "x-overflow": "reject-publish-dlx"], [:],
@@ -76,7 +79,7 @@ struct OddQueuesTests {
             ("classic", [:], ["dead-letter-routing-key": "k"], "the queue has no dead-letter exchange"),
             (
                 "quorum", ["x-dead-letter-exchange": "a", "x-dead-letter-strategy": "at-least-once"], [:],
-                "it needs the overflow reject-publish"
+                "it requires overflow=reject-publish"
             ),
             (
                 "quorum", ["x-dead-letter-exchange": "a", "x-dead-letter-strategy": "at-least-once"],
@@ -109,8 +112,8 @@ struct OddQueuesTests {
         #expect(
             texts(SettingsInForce(queue, policies).lines) == [
                 "policy all matches, but chosen has a higher priority",
-                "! policy retry matches, but none of it applies: a classic queue has no delivery-limit",
-                "! policy twin matches, but chosen has the same priority and won by chance",
+                "! policy retry matches, but none of it applies: a classic queue does not support delivery-limit",
+                "! policy twin matches, but chosen has the same priority and was picked arbitrarily",
             ])
         let monitor = Fixture.monitor {
             ($0.policies, $0.everyQueue) = (Sample(value: policies), Sample(value: Page(whole: [queue])))

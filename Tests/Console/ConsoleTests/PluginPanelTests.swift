@@ -69,7 +69,7 @@ private func lavinMQForms() throws {
             #"[{"upstream":"up","vhost":"/","type":"queue","resource":"mail","error":"refused","status":"stopped"}]"#)
     }
     #expect(state.flowingText.contains("good running – – 25") && !state.list.rows[0].isProblem)
-    #expect(state.refusal(of: .restartShovel)?.hasPrefix("LavinMQ has no request for a restart") == true)
+    #expect(state.refusal(of: .restartShovel)?.hasPrefix("LavinMQ cannot restart it on request") == true)
     _ = state.show(.federationLinks)
     #expect(state.flowingText.contains("queue mail from up: no messages arrive from upstream up: refused."))
 }
@@ -96,7 +96,7 @@ private func flagRows() throws {
     var state = try console(.featureFlags)
     #expect(state.list.rows.map(\.isProblem) == [true, false, false])
     _ = state.press(["G", "c"])
-    #expect(state.dialog == nil && state.status?.text.contains("quorum_queue is enabled already") == true)
+    #expect(state.dialog == nil && state.status?.text.contains("quorum_queue is already enabled") == true)
 }
 
 @Test("the confirmation of a flag says that it cannot be undone, and warns first of an experimental one")

@@ -118,5 +118,5 @@ func takenPolicyName() throws {
     state.enter(text: "c" + orders.name)
     _ = state.press(Array(repeating: .tab, count: 5))
     state.enter(text: "max-length=77")
-    #expect(state.form?.problem == Form.Problem(.name, "this policy exists; select it in the list to edit it"))
+    #expect(state.form?.problem == Form.Problem(.name, "this policy already exists; select it to edit it"))
 }

@@ -50,7 +50,7 @@ private let minority = first { $0.state = "minority" }
 
 private let impossible = [
     Impossible("purge a stream", .purgeQueue, "streams cannot be purged; they drop messages by age and size", stream),
-    Impossible("move out of a stream", .move, "messages cannot be taken out of a stream", stream),
+    Impossible("move out of a stream", .move, "messages cannot be removed from a stream", stream),
     Impossible("purge an exclusive queue", .purgeQueue, "exclusive to the connection", exclusive),
     Impossible("delete an exclusive queue", .deleteQueue, "exclusive to the connection", exclusive),
     Impossible("get from an exclusive queue", .browse, "exclusive to the connection", exclusive),
@@ -59,12 +59,14 @@ private let impossible = [
     Impossible("get where the node is down", .browse, "its node rabbit@mq-1 is down") { monitor in
         monitor.nodes.value?[0].running = false
     },
-    Impossible("take back what was not deleted", .undo, "nothing to undo; U lists the copies of messages"),
+    Impossible("take back what was not deleted", .undo, "nothing to undo; U lists the safety copies"),
     Impossible(
-        "add a member on 3.12", .addReplica, "the console needs 3.13 or later", after: ["2", .enter],
+        "add a member on 3.12", .addReplica, "the console requires 3.13 or later", after: ["2", .enter],
         broker(.rabbitMQ, "3.12.1")
     ),
-    Impossible("add a member of a classic queue", .addReplica, "only a quorum queue", after: ["2", .enter]) { monitor in
+    Impossible(
+        "add a member of a classic queue", .addReplica, "only the members of a quorum queue", after: ["2", .enter]
+    ) { monitor in
         broker(.rabbitMQ, "4.3.6")(&monitor)
         first { $0.type = "classic" }(&monitor)
     },
@@ -83,7 +85,7 @@ private let impossible = [
             $0.online = ["rabbit@mq-1"]
         }(&monitor)
     },
-    Impossible("add a member to all", .addReplica, "every node has a member already", after: ["2", .enter]) { monitor in
+    Impossible("add a member to all", .addReplica, "every node already has a member", after: ["2", .enter]) { monitor in
         broker(.rabbitMQ, "4.3.6")(&monitor)
         first { $0.members = Fixture.nodes.map(\.name) }(&monitor)
     },
@@ -91,7 +93,7 @@ private let impossible = [
         "move a leader of RabbitMQ", .transferLeader, "cannot move one leader over HTTP; B in Nodes",
         after: ["2", .enter], broker(.rabbitMQ, "4.3.6")),
     Impossible(
-        "spread leaders without being administrator", .rebalance, "needs the tag administrator", after: ["6"],
+        "spread leaders without being administrator", .rebalance, "requires the administrator tag", after: ["6"],
         broker(.rabbitMQ, "4.3.6", [.monitoring, .policymaker])),
     Impossible("spread leaders of LavinMQ", .rebalance, "no quorum queues", after: ["6"], broker(.lavinMQ, "2.9.1")),
     Impossible("hurt a RabbitMQ", .faultMenu, "only Warren's own cluster", after: ["6"], broker(.rabbitMQ, "4.3.6")),
@@ -103,10 +105,10 @@ private let impossible = [
     },
     Impossible("unbind nothing", .unbind, "choose a binding", after: ["3", .enter]),
     Impossible(
-        "set a policy with monitoring alone", .setPolicy, "the user ops needs the tag policymaker", after: ["8"],
+        "set a policy with monitoring alone", .setPolicy, "the user ops requires the policymaker tag", after: ["8"],
         broker(.rabbitMQ, "4.3.6", [.monitoring])),
     Impossible(
-        "clear a policy with management alone", .clearPolicy, "needs the tag policymaker", after: ["8"],
+        "clear a policy with management alone", .clearPolicy, "requires the policymaker tag", after: ["8"],
         broker(.rabbitMQ, "4.3.6", [.management])),
     Impossible(
         "close another user's connection", .closeConnection, "the connection belongs to orders", after: ["4", "j"],
@@ -165,7 +167,7 @@ private func mirroring() {
     var form = Form.setPolicy(nil, vhost: "/", endpoint: endpoint, at: .zero)
     form.fields[0] = .text(FieldKey("name"), "ha")
     form.fields[5] = .text(FieldKey("definition"), "ha-mode=all")
-    #expect(form.problem?.text == "RabbitMQ 4.0.5 mirrors no queues: declare quorum queues instead")
+    #expect(form.problem?.text == "RabbitMQ 4.0.5 does not mirror queues: use quorum queues instead")
     guard case .choice(let targets, 0) = form.fields[3].value else {
         Issue.record("what it applies to is no choice")
         return

@@ -16,7 +16,12 @@ import WarrenTestSupport
 
     /// A console that has restored the file, pressed keys and saved its choices.
     private func console(_ keys: [Key] = [], panel: PanelID = .queues) throws -> ConsoleState {
-        var state = try Fixture.console(monitor: Fixture.objects(), panel: panel)
+        // With short names and a state to report, the first columns all have room.
+        let monitor = Fixture.objects {
+            $0.queues.value?.items.removeAll { $0.name.count > 12 }
+            $0.queues.value?.items[0].state = "flow"
+        }
+        var state = try Fixture.console(columns: 120, monitor: monitor, panel: panel)
         _ = state.restore(from: file)
         let old = state.preferences
         _ = state.press(keys)
@@ -71,7 +76,7 @@ import WarrenTestSupport
         _ = try console(["T"])
         try "{\"theme\": ".write(to: file.file, atomically: true, encoding: .utf8)
         let text = try console().status?.text ?? ""
-        #expect(text.contains("the file is damaged") && text.contains("warren/console.json"))
+        #expect(text.contains("the file is corrupt") && text.contains("warren/console.json"))
         _ = try console(["T"])
         #expect(try file.load().theme == "light")
     }

@@ -26,7 +26,7 @@ private func opened(_ queues: [QueueInfo], _ change: (inout MonitorState) -> Voi
 @Test("a queue with only delayed messages is neither empty nor a problem, and its detail says when they return")
 private func delayedMessages() throws {
     var state = try opened(retrying)
-    _ = state.press([.backTab])
+    _ = state.press([.backTab, .backTab])
     #expect(state.targetRow?.isProblem == false)
     for text in [
         "delayed 7 next retry 2026-12-26 05:40:19 UTC", "delivery limit 5 retries, then the message is dropped",
@@ -59,7 +59,7 @@ private func priorities() throws {
             "messages_ready":11,"messages_ready_returned":2,"messages_by_priority":{"4":5,"10":2,"0":2},
             "delivery_limit":"unlimited"
             """#))
-    _ = state.press([.backTab])
+    _ = state.press([.backTab, .backTab])
     #expect(state.detailText.contains("they go first priority 10 2 priority 4 5 priority 0 2 unacked"))
     #expect(state.detailText.contains("delivery limit none"))
 }

@@ -126,6 +126,7 @@ extension ActionCheck {
     mutating func checkBrowsing() throws {
         state = try ReadingFixture.browser()
         state.settings.actionLog = ActionLog(file: URL(filePath: "/state/actions.jsonl"))
+        _ = state.update(.tick, at: state.now)
         let effects = press(after: action == .copies ? ["2"] : [])
         let body = ReadingFixture.message(0).body
         switch action {
@@ -161,7 +162,7 @@ extension ActionCheck {
             #expect(state.form?.title == "Read the stream events")
         case .filterMessages, .changeReading:
             _ = press()
-            #expect(state.form?.title == (action == .changeReading ? "Tail orders" : "Filter the messages"))
+            #expect(action == .changeReading ? state.form?.title == "Tail orders" : state.dialog is MessageFilterPrompt)
         case .bodyFormat:
             _ = press(after: [.enter])
             #expect(state.shows("JSON [text] hex"))

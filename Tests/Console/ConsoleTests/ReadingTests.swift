@@ -95,7 +95,9 @@ struct ReadingTests {
         ] as [(String, [Int])])
     func filter(text: String, numbers: [Int]) throws {
         var state = try Given.tail()
-        _ = state.press(["/"] + text.map(Key.character) + [.enter, .enter])
+        _ = state.press(["/"] + text.map(Key.character))
+        #expect(state.feed?.log.rows.map(\.number) == numbers, "the list follows the typing")
+        _ = state.press([.enter])
         #expect(state.feed?.log.rows.map(\.number) == numbers)
         _ = state.press([.escape])
         #expect(state.feed?.log.rows.count == 5 && state.feed?.isActive == true)

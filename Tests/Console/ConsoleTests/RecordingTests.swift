@@ -99,9 +99,9 @@ private func watched() throws -> ConsoleState {
     @Test(
         "a foreign, newer or damaged file gets a clear error",
         arguments: [
-            ("hello\n", "is no recording"),
+            ("hello\n", "is not a Warren recording"),
             (#"{"format":"warren recording","version":2,"broker":""}"# + "\n", "a newer Warren"),
-            (#"{"format":"warren recording","version":1,"broker":""}"# + "\n[]\n", "damaged in line 2"),
+            (#"{"format":"warren recording","version":1,"broker":""}"# + "\n[]\n", "damaged at line 2"),
         ])
     func foreign(text: String, error: String) throws {
         try Data(text.utf8).write(to: URL(filePath: path))
@@ -151,7 +151,8 @@ private func watched() throws -> ConsoleState {
                 "- At the end: rabbit@mq-2: down.",
             ])
         #expect(
-            report.contains("Anything from 00:01:15.0 to 00:01:30.0: no node answered, or the console did not run."))
+            report.contains("Anything from 00:01:15.0 to 00:01:30.0: no node answered, or the console was not running.")
+        )
     }
 
     @Test("events and the user's actions survive a restart, each with its broker; a demo begins without")

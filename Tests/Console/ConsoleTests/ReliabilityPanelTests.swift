@@ -91,7 +91,7 @@ struct ReliabilityPanelTests {
     func noKey() throws {
         var state = try console(.audit)
         #expect(state.press(["f"]) == [] && state.dialog == nil)
-        #expect(state.status?.text.hasPrefix("fix: no key can do it. Declare it anew as durable") == true)
+        #expect(state.status?.text.hasPrefix("fix: the console cannot fix this. Recreate it as durable") == true)
     }
 
     @Test("a read-only console fixes nothing and drills only a throw-away cluster")

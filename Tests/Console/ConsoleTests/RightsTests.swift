@@ -34,12 +34,12 @@ private func forgetRows(_ monitor: inout MonitorState) {
 @Test(
     "an empty list says what the user may not see, not that there is nothing",
     arguments: [
-        (.monitoring, .queues, "No queues that this user may see: no permission in vhost / and 1 more."),
-        (.monitoring, .exchanges, "No exchanges that this user may see: no permission in vhost / and 1 more."),
-        (.monitoring, .policies, "No policies that this user may see: no permission in vhost / and 1 more."),
+        (.monitoring, .queues, "No queues are visible to this user: no permission in vhost / and 1 more."),
+        (.monitoring, .exchanges, "No exchanges are visible to this user: no permission in vhost / and 1 more."),
+        (.monitoring, .policies, "No policies are visible to this user: no permission in vhost / and 1 more."),
         (.monitoring, .connections, "There are no connections."),
-        (.management, .connections, "User ann has no connections. The tag 'monitoring' shows those of all users."),
-        (.management, .channels, "User ann has no channels. The tag 'monitoring' shows those of all users."),
+        (.management, .connections, "User ann has no connections. The 'monitoring' tag is required to see others."),
+        (.management, .channels, "User ann has no channels. The 'monitoring' tag is required to see others."),
     ] as [(EndpointUser.Tag, PanelID, String)])
 func emptyForRights(tag: EndpointUser.Tag, panel: PanelID, text: String) throws {
     let state = try console(tag, panel, closed: ["/", "team"], forgetRows)
@@ -52,7 +52,7 @@ func emptyVhosts() throws {
         forgetRows(&monitor)
         monitor.vhosts.value = []
     }
-    #expect(state.lines[4].hasPrefix(" No queues that this user may see: no permission in any vhost."))
+    #expect(state.lines[4].hasPrefix(" No queues are visible to this user: no permission in any vhost."))
     #expect(
         try console(.management, .queues, forgetRows).lines[4].hasPrefix(
             " There are no queues in the vhosts of user ann."))
@@ -72,7 +72,7 @@ func overviewForRights() throws {
     }
     #expect(state.lines.contains { $0.hasPrefix("╰") && $0.prefix(24).contains("of user ann") })
     let title = try #require(state.lines.firstIndex { $0.hasPrefix("╭─ Nodes") })
-    #expect(state.lines[title + 1].contains("this user may not use the list of nodes; it needs the tag 'monitoring'"))
+    #expect(state.lines[title + 1].contains("access to the list of nodes requires the 'monitoring' tag"))
 }
 
 @Test(
@@ -99,7 +99,7 @@ func failoverForRights() throws {
         monitor.nodes = Sample(error: error)
         monitor.clusterLog = ClusterLog()
     }
-    #expect(state.picture()[1].hasPrefix("│ this user may not use the list of nodes; it needs the tag 'monitoring'"))
+    #expect(state.picture()[1].hasPrefix("│ access to the list of nodes requires the 'monitoring' tag"))
     #expect(!state.render().text.contains("Nothing is known"))
     #expect(FailoverPanel.refusal(state) == error)
 }

@@ -48,7 +48,7 @@ import Testing
         monitor.clusterLog.cluster.nodes[2].state = .starting
         #expect(
             StopAnswer(Self.nodes[0], monitor)?.text
-                == "wait: the cluster would have no majority, until rabbit@mq-3 serves")
+                == "wait: the cluster would have no majority until rabbit@mq-3 is serving")
     }
 
     @Test("it says what would be unavailable, and what would be lost")
@@ -60,7 +60,7 @@ import Testing
         }
         #expect(
             text
-                == "1 unavailable: replies would be unavailable until it is back; replies would be lost for not being durable"
+                == "1 unavailable: replies would be unavailable until it is back; replies would be lost (not durable)"
         )
     }
 

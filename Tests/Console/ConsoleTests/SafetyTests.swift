@@ -205,7 +205,7 @@ func bulkTyped() throws {
 func undo() throws {
     var state = try Fixture.console(monitor: Fixture.objects())
     _ = state.press(["u"])
-    #expect(state.lines[22].contains("nothing to undo; U lists the copies of messages"))
+    #expect(state.lines[22].contains("nothing to undo; U lists the safety copies"))
     guard case .reread(let ticket, _)? = state.press([.control("d")]).first else { return }
     var queue = Fixture.queue("invoices", "quorum", ready: 5, unacked: 0, rates: (0, 0, 0), consumers: 0)
     queue.arguments = ["x-max-length": 50_000]
@@ -278,7 +278,7 @@ func undoAgain() throws {
         _ = state.update(.performed(declare, result), at: state.now)
     }
     _ = state.press(["u"])
-    #expect(state.status?.text.contains("nothing to undo; U lists the copies of messages") == true)
+    #expect(state.status?.text.contains("nothing to undo; U lists the safety copies") == true)
 }
 
 @Test("the action menu names what can be done to the selection and nothing else, with its key, and does it")
@@ -286,7 +286,7 @@ func actionMenu() throws {
     var state = try Fixture.console(rows: 40, monitor: Fixture.objects())
     _ = state.press(["a"])
     let text = state.render().text
-    #expect(text.contains("Actions on invoices") && text.contains("remove the queue's ready messages"))
+    #expect(text.contains("Actions on invoices") && text.contains("purge the queue's ready messages"))
     let actions = (state.dialog as? ActionMenu)?.actions ?? []
     #expect(Set(actions).isDisjoint(with: [.declareQueue, .filter, .nextTheme, .quit]) && actions.contains(.copy))
     _ = state.press([.enter])

@@ -87,8 +87,8 @@ struct SideEffectTests {
         #expect(
             try await broker.says(.closeConnection("client", reason: "")) == [
                 "Also deletes 1 exclusive queue with 20 messages: own.",
-                "May delete exclusive queues whose owner the broker does not name: new.",
-                "May delete auto-delete queues whose consumers the broker does not name: temporary.",
+                "May delete exclusive queues whose owner the broker does not report: new.",
+                "May delete auto-delete queues whose consumers the broker does not report: temporary.",
             ])
     }
 
@@ -139,7 +139,7 @@ struct SideEffectTests {
             exchangeList: [front, exchange("rest")])
         #expect(
             try await broker.says(.deleteExchange(id("rest"))) == [
-                "Queues lose their dead-letter exchange, and their dead letters with it: jobs.",
+                "These queues lose their dead-letter exchange, so dead letters are dropped: jobs.",
                 "Exchanges lose their alternate exchange, and drop unroutable messages: front.",
             ])
     }
@@ -151,7 +151,7 @@ struct SideEffectTests {
             queue("jobs") { ($0.policy, $0.effectivePolicyDefinition) = ("cap", ["max-length": 20]) }
         )
         let publish = Mutation.publish(id(""), OutgoingMessage(routingKey: "jobs", payload: []))
-        let drop = ["A length limit drops 1 message, the oldest of jobs."]
+        let drop = ["A length limit drops 1 message from the head of jobs."]
         #expect(try await Broker(queueList: [free], lateStatistics: [full]).says(publish) == [])
         #expect(try await Broker(queueList: [full], lateStatistics: [free]).says(publish) == drop)
         // Without statistics RabbitMQ 3.10 names neither the settings nor the operator policy.
@@ -166,13 +166,13 @@ struct SideEffectTests {
         var broker = Broker(queueList: [queue("jobs") { $0.messageBytesReady = 2_000 }, queue("other")])
         let said: [([String: JSONValue], [String])] = [
             (["max-length": 20], []),
-            (["max-length": 5], ["A length limit drops 15 messages, the oldest of jobs."]),
-            (["max-length-bytes": 500], ["A length limit drops about 15 messages, the oldest of jobs."]),
+            (["max-length": 5], ["A length limit drops 15 messages from the head of jobs."]),
+            (["max-length-bytes": 500], ["A length limit drops about 15 messages from the head of jobs."]),
             (["message-ttl": 60_000], ["Messages expire after 60s in jobs."]),
             (["expires": 60_000], ["Queues are deleted with their messages after 60s without use: jobs."]),
             (
                 ["max-length": 5, "dead-letter-exchange": "missing"],
-                ["A length limit drops 15 messages, the oldest of jobs."]
+                ["A length limit drops 15 messages from the head of jobs."]
             ),
         ]
         for (definition, sentences) in said {
@@ -181,7 +181,7 @@ struct SideEffectTests {
         broker.policyList = [policy(named: "old", ["dead-letter-exchange": "dead"])]
         #expect(
             try await broker.says(.setPolicy(policy(priority: 1, ["max-length": 99])))
-                == ["The settings of the policy old end for jobs."])
+                == ["The policy old no longer applies to jobs."])
     }
 
     @Test("a form whose change has side effects leads to a confirmation, and sends nothing before")
@@ -190,7 +190,7 @@ struct SideEffectTests {
         let asked = state.press(["P", .enter, .enter])
         let effects = state.answer(asked, with: SideEffects(overflows: [id("invoices"): .init(count: 1)]))
         #expect(!(asked + effects).contains { if case .perform = $0 { true } else { false } })
-        #expect(state.render().text.contains("A length limit drops 1 message, the oldest of invoices."))
+        #expect(state.render().text.contains("A length limit drops 1 message from the head of invoices."))
         #expect(state.press([.tab, .enter]).contains { if case .perform = $0 { true } else { false } })
     }
 

@@ -12,18 +12,18 @@ struct SurroundingsTests {
         try Fixture.console(columns: Self.large.columns, rows: Self.large.rows, monitor: monitor, panel: panel)
     }
 
-    @Test("at 200×55 a short list is followed by related tables and charts, not by an empty box")
+    @Test("at 200×55 a short list is followed by the tables and figures that belong to it")
     func filled() throws {
         var monitor = Screens.monitor()
         monitor.channels.value?.items[1].user = "app"
         var policies = try console(.policies)
         _ = policies.press(["j"])
         let screens: [(ConsoleState, [String])] = [
-            (try console(.users, monitor), ["Channels of app 1", "order-taker (2) app", "All messages in 2400/s"]),
-            (policies, ["Queues under orders 3", "orders.eu quorum running 1900", "Queues without a policy 6"]),
-            (try console(.permissions), ["QUEUES AND EXCHANGES", "All ready 31.2k"]),
-            (try ContextFixture.board(Self.large), ["production in 2100/s staging in 2100/s", "staging ready 31.2k"]),
-            (try console(.messages), ["Exchanges to tail 3", "orders topic", "All unacked 212"]),
+            (try console(.users, monitor), ["Channels of app 1", "order-taker (2) app"]),
+            (policies, ["Queues under orders 3", "orders.eu quorum 1900", "Queues without a policy 6"]),
+            (try console(.permissions), ["QUEUES AND EXCHANGES"]),
+            (try ContextFixture.board(Self.large), ["production 2100/s staging 2100/s", "staging 31.2k"]),
+            (try console(.messages), ["Exchanges to tail 3", "orders topic"]),
             (
                 try ReadingFixture.tail(size: Self.large),
                 ["By cause 2", "\(Meter.text(0.6, width: 12)) 3 key order.eu"]

@@ -41,6 +41,9 @@ private struct Tourist {
             Fixture.queue($0, "classic", ready: $1, unacked: 0, rates: (0, 0, 0), consumers: 0)
         }
         monitor.queues.value = Page(whole: [payments] + others)
+        monitor.exchanges = Sample(
+            value: Page(whole: ["amq.direct", "audit", "orders"].map { ExchangeInfo(vhost: "/", name: $0) }),
+            sampledAt: monitor.time)
         monitor.faults.value = FailoverFixture.faults(isCrashed: isCrashed)
         monitor.takeNodeStates()
         (monitor.time, monitor.faults.sampledAt) = (max(state.now, monitor.time), max(state.now, monitor.time))
@@ -54,11 +57,15 @@ private struct Tourist {
             try #require(keys.count < limit && TextWidth.of(line) <= 67, "\(line) after \(keys)")
             let word = String(line.split(separator: " ").last ?? "")
             keys.append(word)
+            if word == Tour.unbound.queue {
+                try carryOut(state.enter(text: word))
+                continue
+            }
             let named: [String: Key] = [
                 "enter": .enter, "tab": .tab, "space": " ", "esc": .escape, "↓": .down, "↑": .up,
             ]
             let key = try #require(
-                word == "name" ? "q" : named[word] ?? (word.count == 1 ? word.first.map(Key.character) : nil), "\(line)"
+                named[word] ?? (word.count == 1 ? word.first.map(Key.character) : nil), "\(line)"
             )
             try carryOut(state.press([key]))
         }
@@ -67,7 +74,7 @@ private struct Tourist {
     private mutating func carryOut(_ effects: [Effect]) throws {
         for case .perform(let mutation) in effects { perform(mutation) }
         var next = state.answer(effects)
-        if let feed = state.feed, feed.isActive, feed.sendBack != nil, feed.hold == nil {
+        if let feed = state.feed, feed.isActive, feed.hold == nil {
             next += try state.hold((0..<deadLetters).map(ReadingFixture.deadLetter))
         }
         if !next.isEmpty { try carryOut(next) }
@@ -92,15 +99,18 @@ private struct Tourist {
 
 @Suite("The demo's tour")
 struct TourTests {
-    @Test("its keys declare, purge, free the consumer, send dead letters back, crash a node and restart it")
+    @Test("its keys crash a node and restart it, fix every problem of the shop, and need no arrow key")
     func whole() throws {
         var tourist = try Tourist()
-        #expect(tourist.state.lines[22].hasPrefix(" Tour 1/6: declare a queue of your own: press "))
+        #expect(tourist.state.lines[22].hasPrefix(" Tour 1/6: crash a node and watch the failover: press "))
         try tourist.follow(until: nil)
 
         #expect(
-            tourist.changes.prefix(4) == ["declare q", "purge invoices", "close pay-2", "move from orders.eu.dlq"])
-        #expect(tourist.changes.suffix(from: 4).map { $0.prefix(7) } == ["crash w", "restart"])
+            tourist.changes.suffix(from: 2) == [
+                "close pay-2", "purge invoices", "move from orders.eu.dlq", "bind audit.tx",
+            ])
+        #expect(tourist.changes.prefix(2).map { $0.prefix(7) } == ["crash w", "restart"])
+        #expect(!tourist.keys.contains("↑") && !tourist.keys.contains("↓"))
         #expect(tourist.state.lines[22].hasPrefix(" Tour done."))
     }
 
@@ -124,7 +134,7 @@ struct TourTests {
         var tourist = try Tourist()
         try tourist.follow(until: .purge)
         _ = tourist.state.press(["2"] + keys)
-        try tourist.follow(until: .free)
+        try tourist.follow(until: .sendBack)
         #expect(tourist.changes.last == "purge invoices")
     }
 
@@ -132,9 +142,9 @@ struct TourTests {
     func spoiledForm() throws {
         var tourist = try Tourist()
         try tourist.follow(until: .sendBack)
-        _ = tourist.state.press(["2", "G", .up, "M", .tab, .tab, "x"])
+        _ = tourist.state.press(["2", "m", "x"])
         #expect(tourist.state.targetQueue == Tour.deadLetters && tourist.state.form != nil)
-        try tourist.follow(until: .crash)
+        try tourist.follow(until: .bind)
     }
 
     @Test("it has the dead letters put back that the browser holds")
@@ -145,7 +155,7 @@ struct TourTests {
         _ = state.press(["2"])
         tourist.state[MessagesPanel.self] = state[MessagesPanel.self]
         #expect(tourist.line.hasSuffix("press S"))
-        try tourist.follow(until: .crash)
+        try tourist.follow(until: .bind)
     }
 
     @Test("the browser may send the dead letters back itself")
@@ -155,8 +165,8 @@ struct TourTests {
         tourist.state[MessagesPanel.self] = try ReadingFixture.browser(of: Tour.deadLetters.name)[MessagesPanel.self]
         _ = tourist.state.show(.messages)
         let before = tourist.keys.count
-        try tourist.follow(until: .crash)
-        #expect(Array(tourist.keys[before...]) == ["M", "enter", "enter"])
+        try tourist.follow(until: .bind)
+        #expect(Array(tourist.keys[before...]) == ["*", "M", "enter", "enter"])
     }
 
     @Test("a change that fails or hits another object ends no step")
@@ -167,6 +177,7 @@ struct TourTests {
         _ = tourist.state.update(.performed(.purgeQueue(Tour.full), .failure(.notFound("invoices"))), at: now)
         _ = tourist.state.update(.performed(.purgeQueue(Tour.stuck), .success(.removed(1))), at: now)
         #expect(tourist.step == .purge)
+        tourist = try Tourist()
         try tourist.follow(until: .free)
         _ = tourist.state.update(.performed(.closeConnection("mailer", reason: ""), .success(.accepted)), at: now)
         tourist.poll()
@@ -180,11 +191,11 @@ struct TourTests {
         alone.faults.value?.nodes[0].state = .minority
         alone.takeNodeStates()
         _ = tourist.state.update(.monitor(alone), at: alone.time)
-        #expect(tourist.step == .declare)
+        #expect(tourist.step == .crash)
         tourist.poll(deadLetters: 0, isCrashed: true)
-        #expect(tourist.line.hasPrefix("Tour 6/6: bring warren2 back"))
+        #expect(tourist.line.hasPrefix("Tour 2/6: bring warren2 back"))
         try tourist.follow(until: nil)
-        #expect(tourist.changes.map { $0.prefix(5) } == ["resta", "decla", "purge", "close"])
+        #expect(tourist.changes.map { $0.prefix(5) } == ["resta", "close", "purge", "bind "])
     }
 
     @Test("it goes on when the node that crashed was the one that the console asked")
@@ -203,7 +214,7 @@ struct TourTests {
     func line() throws {
         var state = try Tourist(hasCluster: false).state
         _ = state.press(["T"])
-        #expect(state.lines[21].hasPrefix(" · theme ") && state.lines[22].hasPrefix(" Tour 1/4"))
+        #expect(state.lines[21].hasPrefix(" · theme ") && state.lines[22].hasPrefix(" Tour 2/4"))
         _ = state.update(.tick, at: state.now + .seconds(6))
         #expect(!state.lines[21].contains("theme") && state.lines[22].hasSuffix(":tour off"))
         _ = state.press(":tour off".map(Key.character) + [.enter])

@@ -15,7 +15,7 @@ func unknownVhost() throws {
     var state = try console()
     let rows = state.queues.rows.count
     let effects = state.press(":vhost nope".map(Key.character) + [.enter])
-    #expect(state.lines[22].contains("Unknown vhost 'nope', or hidden from this user. v lists all."))
+    #expect(state.lines[22].contains("Unknown vhost 'nope', or hidden from this user. v lists them all."))
     #expect(state.lines[0].contains("vhost:all") && state.queues.rows.count == rows)
     #expect(effects.contains(.monitor(.refresh)), "one that was made a moment ago is known the next time")
 }
@@ -38,15 +38,15 @@ func rowsGoWithTheirVhost() throws {
     }
 }
 
-@Test("queues are named with their vhost only where the rows are of several, and a dialog changes no name")
+@Test("the vhost has a column while queues of several are loaded, whatever the filter or the dialog")
 func vhostBeforeName() throws {
     var state = try Fixture.console(monitor: Fixture.monitor { $0.queues.value?.items[8].vhost = "test" })
-    #expect(state.lines[4].hasPrefix(">/ invoices "))
+    #expect(state.texts[4].hasPrefix(">/ invoices "))
     _ = state.press("/vhost=/".map(Key.character) + [.enter])
-    #expect(state.queues.rows.count == 8 && state.lines[4].hasPrefix(">invoices "))
+    #expect(state.queues.rows.count == 8 && state.texts[4].hasPrefix(">/ invoices "))
     _ = state.press([":"])
     _ = state.update(.monitor(state.monitor), at: state.now)
-    #expect(state.lines[4].hasPrefix(">invoices "))
+    #expect(state.texts[4].hasPrefix(">/ invoices "))
 }
 
 @Test("a vhost that is deleted while it is shown leaves no rows behind")
@@ -58,7 +58,7 @@ func deletedVhost() throws {
     monitor.queues = Sample()
     monitor.queues.error = .notFound("vhost 'test'")
     _ = state.update(.monitor(monitor), at: state.now)
-    #expect(state.lines.contains { $0.contains("vhost 'test' does not exist, or this user may not see it") })
+    #expect(state.lines.contains { $0.contains("vhost 'test' does not exist, or is not visible to this user") })
     #expect(!state.lines.contains { $0.contains("There are no queues") || $0.contains("loading") })
 }
 

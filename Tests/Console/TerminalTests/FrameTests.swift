@@ -111,8 +111,8 @@ struct FrameTests {
         var frame = Frame(Size(columns: 12, rows: 1))
         frame.put("a…│漢é▼⣿e\u{301}z", column: 0, row: 0)
         let ascii = frame.degraded(to: .ascii)
-        #expect(ascii.line(0) == "a~|? ?v*ez")
-        #expect(frame.degraded(to: .block).line(0) == "a…│漢é▼*e\u{301}z")
+        #expect(ascii.line(0) == "a~|? ?v|ez")
+        #expect(frame.degraded(to: .block).line(0) == "a…│漢é▼█e\u{301}z")
         #expect(frame.degraded(to: .braille) == frame)
     }
 

@@ -78,7 +78,7 @@ struct HostileNameTests {
         frame.put("|▇⣿─…", column: 40, row: 0)
         let ascii = frame.degraded(to: GlyphSet.best(term: "xterm-256color", isUTF8: false))
         #expect(ascii.text.utf8.allSatisfy { (0x20..<0x7F).contains($0) || $0 == 0x0A })
-        #expect(ascii[40, 0].text == "|" && ascii.line(0).hasSuffix("|#*-~"))
+        #expect(ascii[40, 0].text == "|" && ascii.line(0).hasSuffix("|#|-~"))
     }
 
     @Test("two names that differ only in what cannot be seen look different")

@@ -108,7 +108,7 @@ struct CommandLineTests {
     func noLog() throws {
         let outcome = try Command.run(
             [Repository.warren, "--amqp-port", "0"], environment: ["XDG_STATE_HOME": "/dev/null/state"])
-        #expect(outcome.status == 0 && outcome.errors.contains("no log is kept"), "\(outcome.errors)")
+        #expect(outcome.status == 0 && outcome.errors.contains("logging is disabled"), "\(outcome.errors)")
     }
 
     @Test("the broker inside the console writes its log to a file")

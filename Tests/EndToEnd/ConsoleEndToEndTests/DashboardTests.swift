@@ -63,7 +63,7 @@ struct DashboardTests {
         sized.size = size
         let frame = sized.render()
         let expected: [DashboardBox: [String]] = [
-            .exchanges: ["shop", Figures.perSecond(routed), "held", "flow"], .queues: ["held", "classic 113"],
+            .exchanges: ["shop", Figures.perSecond(routed), "held", "flow"], .queues: ["held 113"],
             .unacked: ["Unacked 7", "held 7/7"], .confirms: [Figures.perSecond(confirms), "0 late"],
             .nodes: ["1 of 1 up", Figures.bytes(memory)], .attention: ["held no ack for"],
         ]

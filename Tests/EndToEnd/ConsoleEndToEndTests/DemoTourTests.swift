@@ -11,7 +11,7 @@ struct DemoTourTests {
 
     /// The tour's line, the selected row or field, the choices and the focused button.
     private static func focus(on screen: [String]) -> [Substring] {
-        screen.joined(separator: "\n").matches(of: /Tour.*|│>[✖▲ ]*\S+|‹ .*? ›|\[ \w+ \]/).map { $0.output }
+        screen.joined(separator: "\n").matches(of: /Tour.*|\d+ marked|│>[✖▲ ]*\S+|‹ .*? ›|\[ \w+ \]/).map { $0.output }
     }
 
     @Test("at 80x24 a user who presses the keys that it names repairs the shop, and sees a node crash and return")
@@ -25,14 +25,18 @@ struct DemoTourTests {
                 let screen = try terminal.screen()
                 last = screen.joined(separator: "\n")
                 if last.contains("Tour done") { return true }
-                guard let found = last.firstMatch(of: /Tour (\d)\/6: .*: (?:press (\S+)|type a name)/) else {
+                guard let found = last.firstMatch(of: /Tour (\d)\/6: .*: (?:press (\S+)|type (\S+))/) else {
                     return nil
                 }
                 if steps.last != found.1 { steps.append(found.1) }
                 // A dialog ignores keys in its first moments.
                 try await Task.sleep(for: .milliseconds(400))
                 let before = Self.focus(on: try terminal.screen())
-                try terminal.press(found.2.map { Self.keys[String($0)] ?? String($0) } ?? "t")
+                if let key = found.2 {
+                    try terminal.press(Self.keys[String(key)] ?? String(key))
+                } else {
+                    try terminal.type(String(found.3 ?? ""))
+                }
                 // Two rows may begin alike. If a late screen gets a key too many, the tour leads back.
                 do {
                     try await terminal.wait(for: "the key's effect", within: .seconds(10)) {
@@ -49,6 +53,7 @@ struct DemoTourTests {
         try await terminal.wait(for: "the shop's own count") { screen in
             screen.contains { $0.contains("LOST 0") }
         }
+        try await terminal.wait(for: "a healthy shop") { !$0[0].contains("▲") && !$0[0].contains("✖") }
         // The queues that had a problem keep no message waiting.
         try terminal.press("2")
         try terminal.type("/ready<50")

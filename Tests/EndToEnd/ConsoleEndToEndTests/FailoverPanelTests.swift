@@ -111,8 +111,8 @@ struct FailoverPanelTests {
                 return (String(cells[0]), leads, line.hasPrefix("│>"))
             }
         }
-        let screen = try await terminal.wait(for: "three nodes that lead the demo's seven queues") { screen in
-            nodes(screen).count == 3 && nodes(screen).reduce(0) { $0 + $1.leads } == 7
+        let screen = try await terminal.wait(for: "three nodes that lead the demo's nine queues") { screen in
+            nodes(screen).count == 3 && nodes(screen).reduce(0) { $0 + $1.leads } == 9
         }
         let (index, wanted) = try #require(nodes(screen).enumerated().max { $0.element.leads < $1.element.leads })
         // Each key once, from the first row on: a key pressed again because the screen is late would go too far.

@@ -15,7 +15,7 @@ final class HeadlessConsole {
     /// reason.
     private(set) var failedReading: EndpointError?
     let client: PollingClient
-    private let endpoint: RemoteEndpoint
+    let endpoint: RemoteEndpoint
     private let services: BrokerServices
     private let news: News
     /// For the copies of queues.

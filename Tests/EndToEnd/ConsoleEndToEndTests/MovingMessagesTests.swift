@@ -282,7 +282,7 @@ struct EncryptedMoveTests {
         let (snapshot, perf) = (["snapshot", "--insecure", "--connect"], ["perf", "--uri"])
         let commands = [
             (snapshot + ["http://0.0.0.0:\(api)"], "there"),
-            (snapshot + ["http://0.0.0.0:\(broker.httpPorts[0])"], "of http_proxy opens no tunnel to port"),
+            (snapshot + ["http://0.0.0.0:\(broker.httpPorts[0])"], "of http_proxy did not open a tunnel to port"),
             (perf + ["amqp://0.0.0.0:\(broker.amqpPort)"], "of http_proxy forbids a tunnel to port"),
         ]
         for (command, words) in commands {

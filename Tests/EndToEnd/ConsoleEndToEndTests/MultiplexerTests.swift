@@ -54,7 +54,7 @@ struct MultiplexerTests {
         arguments: [
             ("set -as terminal-overrides ',*:Ms@'", [], "is only in tmux's paste buffer"),
             ("", ["TMUX=/nowhere,1,0"], "not copied: tmux ended with status 1"),
-            ("", ["TMUX="], "amq.direct may not be copied"),
+            ("", ["TMUX="], "amq.direct may not have been copied"),
         ] as [(String, [String], String)])
     private func copyFails(settings: String, variables: [String], message: String) async throws {
         let console = try await Nested(.tmux, settings: settings, variables: variables)

@@ -7,20 +7,19 @@ struct QueueLine: Equatable {
 
     /// Finds a queue's line on a screen; nil where there is none or where figures are not known yet.
     init?(_ name: String, on screen: [String]) {
-        var found: [Substring]?
-        for line in screen {
-            // The selected line has a mark after the border, which stands close to the name.
-            let cells = line.drop { "│> ".contains($0) }.split(separator: " ")
-            if cells.first.map(String.init) == name {
-                found = cells
-                break
-            }
-        }
-        guard let cells = found else { return nil }
-        // Name, type, state, ready, unacknowledged with the limit behind a slash.
-        guard cells.count > 4, let ready = Int(cells[3]), let unacked = Int(cells[4].prefix { $0.isNumber }) else {
+        // The selected line has a mark after the border, which stands close to the name.
+        guard let line = screen.first(where: { $0.drop { "│> ".contains($0) }.hasPrefix(name + " ") }) else {
             return nil
         }
+        // Which columns are shown depends on the room. A figure ends where its head ends; the unacknowledged ones have a limit behind a slash.
+        func figure(under head: String) -> Int? {
+            guard let heads = screen.first(where: { $0.contains(" NAME") && $0.contains(head) }),
+                let range = heads.firstRange(of: head)
+            else { return nil }
+            let end = heads[..<range.upperBound].count + heads[range.upperBound...].prefix { "▼▲".contains($0) }.count
+            return line.prefix(end).split(separator: " ").last.flatMap { Int($0.prefix(while: \.isNumber)) }
+        }
+        guard let ready = figure(under: "READY"), let unacked = figure(under: "UNACKED") else { return nil }
         self.ready = ready
         self.unacked = unacked
     }

@@ -49,7 +49,7 @@ struct ReliabilityCommandTests {
         #expect(bad.status == 69)
         #expect(
             bad.reports.first?.problems == [
-                "The drill broke off: --crash-command for warren3@localhost: ended with status 1."
+                "The drill was aborted: --crash-command for warren3@localhost: ended with status 1."
             ])
     }
 

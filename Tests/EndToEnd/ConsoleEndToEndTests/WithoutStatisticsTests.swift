@@ -52,7 +52,8 @@ struct WithoutStatisticsTests {
             await headless.press(["5"])
             try await see(
                 setting == "management.disable_stats"
-                    ? "the broker gives no statistics of it" : "The broker lists no channels: its statistics are off.")
+                    ? "the broker reports no statistics for it"
+                    : "The broker lists no channels: its statistics are disabled.")
         } catch {
             Issue.record(error)
         }

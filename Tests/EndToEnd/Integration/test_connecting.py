@@ -87,8 +87,8 @@ def test_several_addresses_are_a_cluster_whose_first_node_may_be_down(broker, bi
 @pytest.mark.parametrize("words, advice", [
     ("sevre --log-level info", "Did you mean warren serve?"), ("locahost", "Did you mean warren localhost?"),
     ("--read-only dmeo", "Did you mean warren demo?"), ("definitions exprot", "Did you mean warren definitions export?"),
-    ("rabbit", "write rabbit:15672, for a context --context rabbit"), ("snapshot rabbit", "write rabbit:15672"),
-    ("localhost audit", "warren audit ADDRESS"), ("localhost --context a", "name two brokers"),
+    ("rabbit", "use rabbit:15672. For a context, use --context rabbit"), ("snapshot rabbit", "use rabbit:15672"),
+    ("localhost audit", "warren audit ADDRESS"), ("localhost --context a", "either --context or an address, not both"),
 ])
 def test_a_bare_word_is_a_subcommand(binary, words, advice):
     assert advice in fails(2, binary, *words.split())
@@ -98,8 +98,8 @@ def test_a_bare_word_is_a_subcommand(binary, words, advice):
     ("::1", "in brackets"), ("[::1:15672", "in brackets"), ("[mq]:1", "in brackets"), ("http://::1", "in brackets"),
     ("mq:0", "1 to 65535"), ("mq:65536", "1 to 65535"), ("mq:", "1 to 65535"), ("mq:+1", "1 to 65535"), ("[::1]1", "1 to 65535"),
     ("https://mq:99999999999999999999", "1 to 65535"), (":15672", "host is missing"), ("https://", "host is missing"),
-    ("m\x1b[2Jq.example", "wrong character"), ("ops:s3cret@mq", "--user"), ("https://ops:s3cret/@mq", "--user"),
-    ("mq.example/api", "whole URL"), ("ftp://mq", "begins with https://"), ("amqp://ops:s3cret@mq:5672/%2F", "try mq:15672"),
+    ("m\x1b[2Jq.example", "invalid character"), ("ops:s3cret@mq", "--user"), ("https://ops:s3cret/@mq", "--user"),
+    ("mq.example/api", "full URL"), ("ftp://mq", "begins with https://"), ("amqp://ops:s3cret@mq:5672/%2F", "try mq:15672"),
     ("amqps://[::1]", "try [::1]:15671"), ("localhost:5672", "AMQP port, and Warren needs the management port; try localhost:15672"),
 ])
 def test_a_wrong_address_gets_advice(binary, address, advice):
@@ -123,7 +123,7 @@ def test_beyond_loopback_https_is_tried(new_warren, binary, tmp_path):
     errors = fails(69, binary, f"{NON_LOOPBACK}:{port}", "--insecure")
     assert "not trusted" in errors and "--cacertfile" in errors and "http://" not in errors
     errors = fails(69, binary, "snapshot", f"https://localhost:{port}")
-    assert "not trusted" in errors and "cacertfile" in errors and "run there" not in errors
+    assert "not trusted" in errors and "cacertfile" in errors and "are running" not in errors
 
 
 def test_plain_http_beyond_loopback_needs_insecure(broker, binary):
@@ -143,20 +143,20 @@ def test_user_is_the_user_of_the_remote_broker(broker, binary, tmp_path, monkeyp
     monkeypatch.setenv("WARREN_PASSWORD", "open sesame")
     assert "orders" in output(binary, broker.address, "--user", "ops")
     assert "orders" in output(binary, "--context", "lab", "--user", "ops")
-    assert "two users" in fails(2, binary, f"http://guest@{broker.address}", "--user", "ops")
-    assert "name its address" in fails(2, binary, "--user", "ops")
+    assert "different users" in fails(2, binary, f"http://guest@{broker.address}", "--user", "ops")
+    assert "give its address" in fails(2, binary, "--user", "ops")
 
 
 def test_without_a_terminal_nothing_is_asked(broker, binary, monkeypatch):
     assert "set WARREN_PASSWORD" in fails(2, binary, broker.address, "--user", "ops")
     monkeypatch.setenv("WARREN_PASSWORD", "wrong")
-    assert "Password of" not in fails(77, binary, broker.address, "--user", "ops")
+    assert "Password for" not in fails(77, binary, broker.address, "--user", "ops")
 
 
 def test_a_missing_or_wrong_password_is_asked_for_without_echo(broker, binary, tmp_path):
     with Console(tmp_path, binary, broker.address, "--user", "ops", login=NO_LOGIN) as console:
-        console.answer(f"Password of ops at {broker.address}: ", "sesame")
-        console.answer("does not accept this password of ops\r\nPassword of ops", "open sesame")
+        console.answer(f"Password for ops at {broker.address}: ", "sesame")
+        console.answer("rejected the password for ops\r\nPassword for ops", "open sesame")
         console.expect("nodes 1/1")
         assert b"sesame" not in console.written
 
@@ -164,22 +164,22 @@ def test_a_missing_or_wrong_password_is_asked_for_without_echo(broker, binary, t
 def test_the_user_is_asked_for_where_guest_is_refused(broker, binary, tmp_path):
     broker.api("DELETE", "users/guest", login="ops:open sesame")
     with Console(tmp_path, binary, "snapshot", broker.url(), login=NO_LOGIN) as console:
-        console.answer("needs a login\r\nUser at", "ops")
-        console.answer("Password of ops", "open sesame")
+        console.answer("requires a login\r\nUser at", "ops")
+        console.answer("Password for ops", "open sesame")
         console.read_until("orders")
 
 
 def test_three_wrong_passwords_are_the_end(broker, binary, tmp_path):
     with Console(tmp_path, binary, broker.url(), login={"WARREN_USER": "ops", "WARREN_PASSWORD": "old"}) as console:
         for _ in range(3):
-            console.answer("Password of ops", "wrong")
+            console.answer("Password for ops", "wrong")
         assert console.status() == 77
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_a_signal_at_the_question_brings_the_echo_back(binary, tmp_path, number):
     with Console(tmp_path, binary, "localhost:1", "--user", "ops", login=NO_LOGIN) as console:
-        console.read_until("Password of ops")
+        console.read_until("Password for ops")
         assert not termios.tcgetattr(console.other)[3] & termios.ECHO
         console.process.send_signal(number)
         assert console.status() == -number
@@ -281,7 +281,7 @@ def test_nothing_is_sent_to_another_broker_that_takes_the_port_of_a_dead_tunnel(
         forward = [sys.executable, tmp_path / "forward.py", tunnel.port, other.ports["http"][0], tmp_path / "other"]
         with subprocess.Popen(tethered(forward), stdout=subprocess.DEVNULL) as intruder:
             try:
-                console.expect("is taken")
+                console.expect("is in use")
                 # Two more polls, and one by hand.
                 console.press("r", wait=4)
             finally:
@@ -319,7 +319,7 @@ def test_the_tunnel_ends_with_the_console(broker, binary, tmp_path, way):
 
 def test_a_port_that_is_taken_is_an_error(broker, binary, tmp_path):
     configure(tmp_path, far={"url": broker.url(), "tunnel_command": ["touch", str(tmp_path / "started")]})
-    assert f"port 127.0.0.1:{broker.port} is taken" in fails(69, binary, "--context", "far")
+    assert f"port 127.0.0.1:{broker.port} is in use" in fails(69, binary, "--context", "far")
     assert re.search(r"far +no tunnel", output(binary, "snapshot", "--panel", "contexts"))
     assert not (tmp_path / "started").exists()
 
@@ -381,7 +381,7 @@ def test_an_ipv6_address_stands_in_brackets(binary, nodes):
         try:
             line = broker.stdout.readline()
             assert re.fullmatch(r"ready( (amqp|http)=(\[::1\]:\d+,?)+){2}\n", line)
-            assert "queues" in output(binary, "snapshot", "http://" + line.split("http=")[1].split(",")[0].strip())
+            assert "READY" in output(binary, "snapshot", "http://" + line.split("http=")[1].split(",")[0].strip())
         finally:
             broker.terminate()
     assert "Nodes" in output(binary, *options)

@@ -119,7 +119,7 @@ def test_a_script_sends_the_errors_of_frameworks_back_after_a_question_that_list
         with Console(place.folder, *place.command("move", "error", "--to-origin")) as console:
             for line in "3 to Sales", "1 to Billing", "1 stays":
                 console.read_until(line)
-            console.answer("Go on?", answer)
+            console.answer("Continue?", answer)
             assert console.status() == 1
         place.wait("error", left)
     assert place.ready("Sales") == 3 and place.channel.basic_get("Billing")[0].routing_key == "invoice.due"
@@ -293,7 +293,7 @@ def test_save_restore_move_and_purge_are_killed_and_lose_nothing(place, new_plac
         announced += b"was interrupted" in console.written and b"duplicated" in console.written
     for copy in sorted(copies.glob("*/*"))[:-1]:
         done = place.messages("restore", copy, "--yes")
-        assert done.returncode == 0 or "is cut off" in done.stdout, done
+        assert done.returncode == 0 or "is truncated" in done.stdout, done
 
     found = json.loads(place.values("--check", "second", count))
     print(f"{count} messages, {4 * kills} kills, {announced} announced: {found}")
@@ -312,7 +312,7 @@ def test_a_full_disk_and_a_damaged_line_lose_nothing_and_say_where_to_go_on(new_
     lines = file.read_text().splitlines(keepends=True)
     file.write_text("".join(lines[:1_500] + ["not JSON\n"] + lines[1_500:]))
     damaged = place.messages("restore", file, "--yes")
-    assert damaged.returncode == 1 and f"line 1501 of {file} is no saved message" in damaged.stdout
+    assert damaged.returncode == 1 and f"line 1501 of {file} is not a saved message" in damaged.stdout
     assert "--from-line 1502" in damaged.stdout
     assert place.messages("restore", file, "--from-line", 1_502, "--yes").returncode == 0
     assert json.loads(place.values("--check", "orders", 3_000)) == {"missing": 0, "twice": 0, "changed": 0, "first": None}
@@ -340,7 +340,7 @@ def test_a_queue_is_deleted_with_a_copy_only_once_it_is_empty_and_u_brings_it_ba
         delete(console, ["2 messages saved and removed", "not deleted"])
         place.channel.basic_nack(tag)
         place.wait("orders", 1)
-        delete(console, ["1 message saved and removed", "the queue is deleted"])
+        delete(console, ["1 message saved and removed", "the queue was deleted"])
         assert place.broker.api("GET", f"queues/{place.vhost}/orders")[0] == 404
         for restored in "1 message restored", "2 messages restored":
             console.press("u", "y")

@@ -30,7 +30,7 @@ def test_a_look_at_a_queue_with_a_negative_delivery_limit_keeps_a_copy_of_all_th
     place.declare("jobs", "quorum", delivery_limit=-1)
     fill(place, "jobs", 50)
     look = place.messages("save", "jobs", place.folder / "file", "--yes")
-    assert "takes a negative delivery limit as 0" in look.stderr and look.returncode == 1
+    assert "treats a negative delivery limit as 0" in look.stderr and look.returncode == 1
     [copy] = copies(place)
     assert f"50 may have been dropped: there is a copy in {copy}" in look.stdout and place.ready("jobs") == 0
     assert "may create duplicates" in place.messages("restore", copy, "--yes").stderr

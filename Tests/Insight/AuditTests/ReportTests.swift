@@ -57,7 +57,7 @@ struct ReportTests {
         #expect(report.grade == nil && report.grades == [QueueID(vhost: "other", name: "q"): .a])
         #expect(
             report.remarks.count { $0.hasPrefix("The policy p was left out: the pattern '\(pattern)' \(cause)") } == 1)
-        #expect(report.text.last == "No grade, because a part was left out: 0 critical, 0 warnings, 0 notes.")
+        #expect(report.text.last == "No grade, because the audit is incomplete: 0 critical, 0 warnings, 0 notes.")
         if case .object(let fields) = report.json { #expect(fields["grade"] == .null) } else { Issue.record() }
     }
 
@@ -113,7 +113,7 @@ struct ReportTests {
 
     @Test("an ignore file with an unknown rule is refused, with its line")
     func unknownRule() {
-        #expect(throws: IgnoreList.Problem(description: "line 2: there is no rule 'ttl'; --list-rules names them")) {
+        #expect(throws: IgnoreList.Problem(description: "line 2: there is no rule 'ttl'; see --list-rules")) {
             try IgnoreList("\nttl cache")
         }
     }

@@ -69,7 +69,7 @@ private let consumers: [Situation] = [
     },
     Situation(
         "one of two consumers never acks", "warning stuck-consumer tasks",
-        saying: "from hung, which holds 5 messages; the other consumer works"
+        saying: "from hung, which holds 5 messages; the other consumer is working"
     ) {
         $0.queue("tasks", unacked: 5, acked: $1 * 2)
         $0.consumer("hung", of: "tasks", prefetch: 5, unacked: 5)
@@ -145,7 +145,10 @@ private let losses: [Situation] = [
         $0.consumed("orders", acked: $1 * 8)
         $0.exchange("shop", to: ["debug", "orders"])
     },
-    Situation("such a queue refuses the publishes of both", "warning no-consumer partner", saying: "refuses 8.0/s") {
+    Situation(
+        "such a queue refuses the publishes of both", "warning no-consumer partner",
+        saying: "refuses publishes at 8.0/s"
+    ) {
         $0.queue("partner", ["x-max-length": 500, "x-overflow": "reject-publish"], ready: 500, unread: $1 * 8)
         $0.consumed("orders", acked: $1 * 8)
         $0.exchange("shop", to: ["partner", "orders"])
@@ -184,7 +187,7 @@ private let losses: [Situation] = [
     },
     Situation(
         "a new policy has taken the TTL from a retry queue", "warning no-consumer jobs.retry",
-        saying: "another policy outranks retry"
+        saying: "another policy overrides retry"
     ) {
         $0.queue("jobs.retry", ready: $1, more: ["policy": "limits"])
         $0.policies = [
@@ -225,7 +228,7 @@ private let losses: [Situation] = [
         $0.consumer("worker", of: "payslips", acked: $1 * 9, other: $1)
     },
     Situation(
-        "the same messages are retried for ever", "warning endless-retries hooks", saying: "circle through hooks.retry"
+        "the same messages are retried for ever", "warning endless-retries hooks", saying: "loop through hooks.retry"
     ) {
         $0.consumed("hooks", deadLetters(to: "hooks.retry"), rejected: $1 * 3, unread: -$1 * 3)
         $0.queue("hooks.retry", delay(10, to: "hooks"), ready: 30, unread: -30)

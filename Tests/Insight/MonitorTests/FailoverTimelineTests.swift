@@ -341,7 +341,7 @@ func linkInName() {
     #expect(incident.verb(.cutOff) == "was cut off" && incident.cause.words.hasPrefix("cut off"))
 }
 
-@Test("the words of an event say what has happened to a link, and who leads the metadata")
+@Test("the words of an event say what has happened to a link, and who is the metadata leader")
 func wordsOfEvents() {
     let events = [
         Fixture.event(0, .cut, "a", by: true, "the link to b"),
@@ -349,5 +349,7 @@ func wordsOfEvents() {
         Fixture.event(0, .leaderLost, "a", by: false, "of the metadata"),
     ]
     #expect(
-        events.map(\.words) == ["the link to b is cut", "the link to b works again", "no longer leads the metadata"])
+        events.map(\.words) == [
+            "the link to b is cut", "the link to b works again", "is no longer the metadata leader",
+        ])
 }

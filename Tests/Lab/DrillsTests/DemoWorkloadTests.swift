@@ -92,10 +92,10 @@ struct DemoWorkloadTests {
         try await Task.sleep(for: .seconds(10))
         try await channel.call(BasicQos())
         try await cluster.inject(.node(cluster.names[2], .pause))
-        await #expect(throws: ClientError.unreachable("\(uri): nothing is heard of it")) {
+        await #expect(throws: ClientError.unreachable("\(uri): missed heartbeats")) {
             _ = try await ClientConnection.open(uri, heartbeatSeconds: 4)
         }
-        #expect(await ends.first { _ in true } == .unreachable("\(uri): nothing is heard of it"))
+        #expect(await ends.first { _ in true } == .unreachable("\(uri): missed heartbeats"))
         try await cluster.stop()
     }
 
@@ -118,6 +118,17 @@ struct DemoWorkloadTests {
             return beat.interval
         }
         #expect(intervals == [.milliseconds(100), .milliseconds(10), .milliseconds(10)])
+    }
+
+    @Test("a new problem comes twice in ten minutes, and not in the first five")
+    func episodes() {
+        let (repairs, start) = (DemoRepairs(), ContinuousClock.now)
+        let troubled = (0..<20).filter { minute in
+            DemoFlow.all.contains {
+                $0.trouble == nil && repairs.trouble(of: $0, at: start + .seconds(60 * minute + 30)) != nil
+            }
+        }
+        #expect(troubled == [5, 9, 15, 19])
     }
 
     @Test("a queue of an older demo is reported, and not declared again for ever")

@@ -97,7 +97,7 @@ struct DrillTests {
         let report = try await run(
             .cluster, change: { ($0.control, $0.management, $0.whyNoCrashes) = (nil, [], "no command") })
         #expect(report.checks.map(\.verdict) == [.holds, .skipped] && report.verdict == .skipped)
-        #expect(report.checks.last?.saw == "It needs a crash: no command.")
+        #expect(report.checks.last?.saw == "It requires a crash: no command.")
     }
 
     @Test("a drill that is stopped while a node is down starts the node again and deletes its queues")

@@ -18,7 +18,7 @@ struct LoadTests {
             return plan.problem
         }
         #expect(problem { $0.publishers = 0 } == "publishers: use 1 to 64, not 0")
-        #expect(problem { $0.bodyBytes = -1 } == "size: use 0 to 16777216 octets, not -1")
+        #expect(problem { $0.bodyBytes = -1 } == "size: use 0 to 16777216 bytes, not -1")
         #expect(problem { $0.seconds = 0 }?.hasPrefix("duration:") == true)
         #expect(problem { $0.queues = 10_001 } == "queues: use 1 to 10000, not 10001")
         #expect(problem { $0.publishRate = -1 }?.hasPrefix("rate: use 0.01 to") == true)
@@ -27,7 +27,7 @@ struct LoadTests {
                 $0.ackBatch = 100
                 $0.prefetch = 10
             }?.contains("nothing would ever be acknowledged") == true)
-        #expect(problem { $0.consumeRate = 10 }?.contains("needs an ack batch and a prefetch") == true)
+        #expect(problem { $0.consumeRate = 10 }?.contains("requires an ack batch and a prefetch") == true)
     }
 
     /// Runs a plan until a round has published enough. On a busy machine the time of a round may pass without the processor.

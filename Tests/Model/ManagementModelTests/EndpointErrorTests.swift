@@ -9,7 +9,7 @@ import WarrenManagementModel
             (
                 .unreachable("http://mq:15672", reason: "connection refused"),
                 "http://mq:15672 cannot be reached (connection refused); "
-                    + "check that the broker and its management API run there"
+                    + "check that the broker and its management API are running"
             ),
             (
                 .unreachable("mq", reason: "p is down; start p", atProxy: true),
@@ -17,28 +17,28 @@ import WarrenManagementModel
             ),
             (
                 .unreachable("mq", reason: "the proxy queue"),
-                "mq cannot be reached (the proxy queue); check that the broker and its management API run there"
+                "mq cannot be reached (the proxy queue); check that the broker and its management API are running"
             ),
             (
                 .timedOut("http://mq:15672", after: .milliseconds(1500)),
-                "http://mq:15672 gave no complete answer within 1.5 s; it may be overloaded"
+                "http://mq:15672 did not finish responding within 1.5 s; it may be overloaded"
             ),
             (
                 .forbidden("the list of nodes", tagNeeded: "monitoring"),
-                "this user may not use the list of nodes; it needs the tag 'monitoring'"
+                "access to the list of nodes requires the 'monitoring' tag"
             ),
             (
                 .forbidden("vhost 'team'", tagNeeded: nil),
-                "this user may not use vhost 'team'; it needs a permission in that vhost"
+                "access to vhost 'team' requires permissions in that vhost"
             ),
-            (.notFound("vhost 'team'"), "vhost 'team' does not exist, or this user may not see it"),
+            (.notFound("vhost 'team'"), "vhost 'team' does not exist, or is not visible to this user"),
             (
                 .refused("deleting queue 'q'", reason: "queue 'q' in vhost '/' not empty"),
                 "the broker refused deleting queue 'q': queue 'q' in vhost '/' not empty"
             ),
             (
                 .throttled(retryAfter: .seconds(Int64.max)),
-                "the broker asks to wait 9223372036854775807 s before the next request"
+                "the broker requires a wait of 9223372036854775807 s before the next request"
             ),
         ] as [(EndpointError, String)])
     func sentences(error: EndpointError, sentence: String) {

@@ -66,7 +66,7 @@ struct MetricsReader {
 
     /// Ends the reply, and returns its queues with `node` as the node of those that it leads.
     mutating func finish(as name: String?) -> [QueueCounts.Entry] {
-        if problem == nil, node == nil, !hasQueues { problem = "it answers with something else" }
+        if problem == nil, node == nil, !hasQueues { problem = "its response is not RabbitMQ metrics" }
         for place in entries.indices { entries[place].node = name }
         // A node keeps the last counts of a quorum queue for a while after it has lost the lead.
         for place in unled {

@@ -71,7 +71,7 @@ final class MetricsScraper: Sendable {
         guard !targets.isEmpty else {
             throw Failure(
                 reason: overview.listeners.isEmpty
-                    ? "the broker names its ports only to the tag 'monitoring'; use --metrics"
+                    ? "listing the broker's ports requires the 'monitoring' tag; use --metrics"
                     : "enable the plugin rabbitmq_prometheus")
         }
         let nodes = overview.listeningNodes
@@ -139,7 +139,7 @@ final class MetricsScraper: Sendable {
         of nodes: [String], _ readings: [NodeMetrics], _ failures: [QueueCounts.Missing]
     ) -> [QueueCounts.Missing] {
         let other =
-            addresses.named.isEmpty ? "it has no Prometheus listener" : failures.first?.reason ?? "no URL leads to it"
+            addresses.named.isEmpty ? "it has no Prometheus listener" : failures.first?.reason ?? "no URL points to it"
         return nodes.filter { node in !readings.contains { $0.node == node } }.map { node in
             failures.first { $0.node == node } ?? .init(node: node, reason: other)
         }
@@ -264,7 +264,7 @@ extension EndpointError {
         switch self {
         case .unreachable(_, let reason, _): reason
         case .timedOut: "no answer in time"
-        case .unauthorized, .forbidden: "it asks for a login"
+        case .unauthorized, .forbidden: "it requires a login"
         case .notFound: "it has no /metrics/detailed"
         case .server(let status, _): "status \(status)"
         case .malformed(let what): what

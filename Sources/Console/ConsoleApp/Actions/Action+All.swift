@@ -12,7 +12,7 @@ extension Action {
         Action(
             name: panel.name, defaultKeys: panel.key.map { [$0] } ?? [], label: panel.name,
             description: panel.type.title.summary,
-            scope: .everywhere, group: .view, needs: panel.needs, footerRank: 9,
+            scope: .everywhere, group: .view, needs: panel.needs,
             naming: panel.listing == nil ? .none : .object)
     }
 

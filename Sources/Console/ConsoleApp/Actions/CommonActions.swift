@@ -29,8 +29,9 @@ extension ConsoleState {
         case .sortInvert: return invertSort()
         case .allColumns:
             showsAllColumns.toggle()
-            status = .note(showsAllColumns ? "all columns; ←→ scroll them" : "only the most important columns")
+            status = .note(showsAllColumns ? "showing all columns; ←→ to scroll" : "showing only the main columns")
         case .chooseColumns: dialog = ColumnMenu(self)
+        case .chartSpan: chosenSpan = chartSpan.next
         case .follow: toggleFollowing()
         case .pickVhost: dialog = ChoiceMenu.vhosts(self)
         case .allVhosts: return pick(vhost: nil)

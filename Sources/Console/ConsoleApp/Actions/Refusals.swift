@@ -31,7 +31,7 @@ extension ConsoleState {
             return "no move, tail or drill is running"
         }
         if action == .undo, undoable.isEmpty {
-            return "nothing to undo; \(keyName(of: .copies)) lists the copies of messages"
+            return "nothing to undo; \(keyName(of: .copies)) lists the safety copies"
         }
         for need in action.needs { if let reason = need.refusal(self) { return reason } }
         return nil

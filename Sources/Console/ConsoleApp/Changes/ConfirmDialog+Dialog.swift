@@ -29,7 +29,7 @@ extension ConfirmDialog: ConsoleDialog {
         ]
         lines += (mutation.usesAMQP ? state.amqpAddressLines : []) + [.empty]
         switch lookup {
-        case .pending: lines.append(.text("Reading the \(words.noun) again …", .text))
+        case .pending: lines.append(.text("Refreshing the \(words.noun) …", .text))
         case .failed(let error): lines += DialogLine.wrap(error.message, .critical, width, limit: 4)
         case .known(let radius):
             lines += radius.phrases(at: state.now).flatMap { DialogLine.wrap($0.text, $0.role, width) }
@@ -50,7 +50,10 @@ extension ConfirmDialog: ConsoleDialog {
             let label = words.button ?? words.verb.capitalizedFirst
             buttons.append((label, isFocused: focus == .confirm, isEnabled: canConfirm))
         }
-        let title = "\(words.verb.capitalizedFirst) \(words.noun)?"
+        var title = "\(words.verb.capitalizedFirst) \(words.noun)?"
+        if case .known(let radius) = lookup, let lost = radius.lostMessages, lost > 0 {
+            title += " \(Figures.messages(lost)) will be deleted"
+        }
         canvas.putDialog(title, lines + [.empty, .buttons(buttons)], badge: state.contextBadge, page: state.dialogPage)
     }
 }

@@ -26,7 +26,7 @@ extension ConsoleState {
         }
         let serving = nodes.count(where: \.isServing)
         guard nodes.count > 1, monitor.cluster.lacksMajority else { return nil }
-        return "the cluster has no majority: \(serving) of \(nodes.count) nodes serve, \(nodes.count / 2 + 1) must"
+        return "the cluster has no majority: \(serving) of \(nodes.count) nodes serving, \(nodes.count / 2 + 1) needed"
     }
 
     /// Why an action must wait for the majority of the cluster; nil if it need not.

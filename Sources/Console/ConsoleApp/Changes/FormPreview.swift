@@ -37,7 +37,7 @@ extension ConsoleState {
 
     /// The lines above the fields of a form.
     func previewLines(of form: Form, width: Int) -> [DialogLine] {
-        var phrases: [Phrase] = form.summary.map { [($0, .text)] } ?? []
+        var phrases: [Phrase] = form.summary.map { ($0, .text) }
         if let mutation = form.previewed {
             switch formPreview?.mutation == mutation ? formPreview?.lookup : nil {
             // The first sentence is the form's summary.

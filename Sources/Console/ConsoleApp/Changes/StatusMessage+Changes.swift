@@ -33,7 +33,7 @@ extension StatusMessage {
             let deleted = mutation.removes != nil && tally.problem == nil
             return StatusMessage(
                 outcome: deleted ? .accepted : tally.outcome,
-                text: "\(what): \(tally.words(order))\(deleted ? "; the queue is deleted" : "")")
+                text: "\(what): \(tally.words(order))\(deleted ? "; the queue was deleted" : "")")
         case .success(.accepted):
             return StatusMessage(outcome: .accepted, text: "\(what): accepted")
         case .failure(let error) where error.leavesResultUnknown && !mutation.onlyReads:

@@ -37,7 +37,7 @@ extension ConsoleState {
     /// Takes the oldest unknown result off the screen.
     mutating func stopWaiting() {
         guard !unknownResults.isEmpty else { return }
-        status = .note("\(unknownResults.removeFirst().title): no longer watched; it may still be carried out")
+        status = .note("\(unknownResults.removeFirst().title): stopped waiting; it may still be applied")
     }
 
     /// Remembers a change that has ended without a result.
@@ -72,11 +72,11 @@ extension ConsoleState {
         unknownResults[place] = unknown
         if isDone == true {
             let age = Figures.age(now - unknown.since)
-            status = StatusMessage(outcome: .accepted, text: "\(unknown.title): carried out, seen after \(age)")
+            status = StatusMessage(outcome: .accepted, text: "\(unknown.title): applied, confirmed after \(age)")
             conclude(mutation)
         } else if let start = unknown.absentSince, now - start >= UnknownResult.patience {
-            let reason = "the broker has not shown it in \(Figures.age(now - start)) with a majority"
-            status = StatusMessage(outcome: .failed, text: "\(unknown.title): not carried out: \(reason)")
+            let reason = "still not visible after \(Figures.age(now - start)), although the cluster has a majority"
+            status = StatusMessage(outcome: .failed, text: "\(unknown.title): not applied: \(reason)")
         } else {
             return []
         }

@@ -177,7 +177,7 @@ extension ConsoleState {
         if let note = heldListsNote { return panel == .events ? nil : note }
         let age = dataAge.age.map { " The data is \(Figures.age($0)) old." } ?? ""
         switch monitor.status {
-        case .unreachable(let error): return error.message + ". Trying again." + age
+        case .unreachable(let error): return error.message + ". Retrying." + age
         case .refused(let error): return error.message + "."
         case .connecting: return dataAge.age == nil ? nil : "Connecting." + age
         case .live, .stale:

@@ -46,7 +46,7 @@ extension Command {
         if argument.isEmpty {
             if let action { return .action(action) }
             if entry.argument == .context { return .action(.show(.contexts)) }
-            throw CommandError(":\(entry.name) needs \(entry.argument?.words ?? "more").")
+            throw CommandError(":\(entry.name) requires \(entry.argument?.words ?? "an argument").")
         }
         guard let expected = entry.argument else { throw CommandError(":\(entry.name) takes no argument.") }
         if case .object = expected, let action { return .on(action, name: argument) }

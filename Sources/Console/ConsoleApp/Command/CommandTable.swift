@@ -20,7 +20,7 @@ enum CommandTable {
                     + panels.compactMap { $0.noun.map { "a\($0.hasPrefix("e") ? "n" : "") \($0)" } }
                     .joined(separator: " or ")
             case .fault:
-                "crash, power-loss, pause, resume, isolate, heal or restart and a node, or cut, slow or mend and two nodes"
+                "crash, power-loss, pause, resume, isolate, heal or restart and a node, or cut, slow or heal and two nodes"
             }
         }
     }
@@ -36,11 +36,11 @@ enum CommandTable {
 
     /// The commands that are no actions, or whose argument is not an object.
     static let withArgument = [
-        Entry(name: "context", argument: .context, meaning: "switch to another broker of the configuration"),
+        Entry(name: "context", argument: .context, meaning: "switch to another configured broker"),
         Entry(name: "fault", argument: .fault, meaning: "inject a fault into a node or a link, or repair it"),
         Entry(name: "goto", argument: .time, meaning: "show the state at a time of day"),
         Entry(name: "refresh", argument: .seconds, meaning: "refresh now, or set the interval in seconds"),
-        Entry(name: "theme", argument: .theme, meaning: "the next theme, or the one named"),
+        Entry(name: "theme", argument: .theme, meaning: "switch to the next theme, or to a named one"),
         Entry(name: "tour", argument: .onOff, meaning: "show or hide the guided tour"),
         Entry(name: "unlock", argument: .endpoint, meaning: "allow changes on this endpoint for 15 minutes"),
         Entry(name: "vhost", argument: .vhost, meaning: "show only this vhost"),
@@ -67,11 +67,11 @@ enum CommandTable {
         let found = entries.filter { $0.name.hasPrefix(name) }
         if let first = found.first, found.allSatisfy({ $0.name.hasPrefix(first.name) }) { return first }
         guard !found.isEmpty else {
-            let hint = Spelling.didYouMean(typed, among: entries.map(\.name), prefix: ":") ?? "Tab lists all."
+            let hint = Spelling.didYouMean(typed, among: entries.map(\.name), prefix: ":") ?? "Tab lists them all."
             throw CommandError("Unknown command :\(typed). \(hint)")
         }
         let names = found.prefix(3).map { ":" + $0.name }.joined(separator: ", ")
         let more = found.count > 3 ? " and \(found.count - 3) more" : ""
-        throw CommandError(":\(typed) may be \(names)\(more). Type more of it; Tab lists them.")
+        throw CommandError(":\(typed) matches \(names)\(more). Keep typing; Tab lists them.")
     }
 }

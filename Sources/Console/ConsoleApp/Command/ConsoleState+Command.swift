@@ -31,7 +31,7 @@ extension ConsoleState {
         case .vhost(let name):
             if let known = monitor.vhosts.value, !known.contains(where: { $0.name === name }) {
                 let hint =
-                    Spelling.didYouMean(name, among: known.map(\.name)) ?? "\(keyName(of: .pickVhost)) lists all."
+                    Spelling.didYouMean(name, among: known.map(\.name)) ?? "\(keyName(of: .pickVhost)) lists them all."
                 status = StatusMessage(
                     outcome: .failed, text: "Unknown vhost '\(name)', or hidden from this user. \(hint)")
                 // The vhost may be new: refresh, so that the next attempt finds it.

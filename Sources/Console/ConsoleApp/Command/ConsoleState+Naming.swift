@@ -13,12 +13,12 @@ extension ConsoleState {
             let nouns = action.namedIn.compactMap(\.noun).joined(separator: " or ")
             let hint = Spelling.didYouMean(name, among: action.namedIn.flatMap(objects).map(\.id.name))
             // The object may be new: refresh, so that the next attempt finds it.
-            return refuse("Unknown \(nouns) \(name). \(hint ?? "Tab lists all.")") + [.monitor(.refresh)]
+            return refuse("Unknown \(nouns) \(name). \(hint ?? "Tab lists them all.")") + [.monitor(.refresh)]
         }
         // A policy and an operator policy may have the same identity. The policy comes first, and commands change it.
         if listed.contains(found), found.contains(where: { $0.id != target.id }) {
             let vhosts = found.filter { !$0.id.vhost.isEmpty }.map { ":vhost \($0.id.vhost)" }.joined(separator: ", ")
-            return refuse("\(found.count) vhosts have \(name). Choose one first: \(vhosts).")
+            return refuse("\(found.count) vhosts contain \(name). Select one first: \(vhosts).")
         }
         let effects = open(target)
         if case .object = action.naming { return effects }

@@ -1,10 +1,10 @@
 /// Faults as they are typed: "crash warren2", "cut warren1 warren2".
 extension Fault {
     /// The verbs that take two nodes.
-    static let linkVerbs: [String: LinkFault] = ["cut": .cut, "slow": .slow, "mend": .heal]
+    static let linkVerbs: [String: LinkFault] = ["cut": .cut, "slow": .slow, "heal": .heal]
 
     /// All verbs, in the order of completion.
-    static let verbs = NodeFault.allCases.map(\.rawValue) + ["cut", "slow", "mend"]
+    static let verbs = NodeFault.allCases.map(\.rawValue) + ["cut", "slow"]
 
     /// Reads a typed fault; nil if the words are none.
     init?(words: String) {

@@ -17,7 +17,7 @@ struct OtherBrokers: Hashable, Sendable {
             names.insert(state.contextName)
             if state.isEmbedded {
                 hasEmbedded = true
-                lossOnQuit = state.lossOnQuit.map { "\($0) That is the context \(state.contextName)." }
+                lossOnQuit = state.lossOnQuit.map { "\($0) This applies to the context \(state.contextName)." }
             }
             guard activity == nil, let line = state.activities.compactMap(\.lineElsewhere).first else { continue }
             activity = "on \(state.contextName): \(line)"
@@ -41,11 +41,11 @@ extension ConsoleState {
         guard settings.contexts.contains(where: { $0.name == name }) else {
             let hint =
                 settings.contexts.contains(where: \.isConfigured)
-                ? "Tab lists all." : "\(keyName(of: .addContext)) in :context adds one."
+                ? "Tab lists them all." : "\(keyName(of: .addContext)) in :context adds one."
             return refuse("Unknown context \(name). \(hint)")
         }
         guard name != contextName else {
-            status = .note("\(name) is open already")
+            status = .note("\(name) is already open")
             return panel == .contexts ? show(panelBeforeContexts) : []
         }
         if let reason = reasonToStay { return refuse("Still on \(contextName): \(reason).") }
@@ -59,11 +59,11 @@ extension ConsoleState {
     /// Work that must not go on unseen. A move may: every context shows its progress.
     private var reasonToStay: String? {
         if let run = bulkRun {
-            return "\(run.verb) is at \(run.done) of \(run.total); wait, or \(keyName(of: .back)) stops it"
+            return "\(run.verb) is at \(run.done) of \(run.total); wait, or press \(keyName(of: .back)) to stop it"
         }
         if let reason = activities.compactMap(\.reasonToStay).first { return reason }
         guard liveMonitor.probe?.hasEnded == false else { return nil }
-        return "the probe runs; \(keyName(of: .probe)) in the Failover panel stops it"
+        return "the probe is running; \(keyName(of: .probe)) in the Failover panel stops it"
     }
 
     private var panelBeforeContexts: PanelID { trail.last ?? .overview }

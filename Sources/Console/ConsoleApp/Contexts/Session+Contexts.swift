@@ -4,7 +4,7 @@ import WarrenConfig
 extension ConsoleEvent {
     init(_ event: Tunnel.Event) {
         switch event {
-        case .down(let reason): self = .trouble("\(reason.capitalizedFirst). Warren starts it again.")
+        case .down(let reason): self = .trouble("\(reason.capitalizedFirst). Warren will restart it.")
         case .openAgain: self = .done("The tunnel is open again")
         }
     }
@@ -27,7 +27,7 @@ extension Session {
                 _ = try await command.run()
             } catch {
                 mailbox.post(
-                    .trouble("notify command \(command.words[0]): \(error.reason). Not told: \(notice.summary)"))
+                    .trouble("notify command \(command.words[0]): \(error.reason). Not sent: \(notice.summary)"))
             }
         }
     }
@@ -36,7 +36,7 @@ extension Session {
     var otherBrokers: OtherBroker.Reader {
         { [directory, brokersByURL] other throws(EndpointError) in
             guard !other.isURL else {
-                guard let brokersByURL else { throw .notBegun("the comparison", reason: "name a context, not a URL") }
+                guard let brokersByURL else { throw .notBegun("the comparison", reason: "use a context, not a URL") }
                 return try await brokersByURL(other)
             }
             let endpoints = try await directory.broker(named: other.name).endpoints

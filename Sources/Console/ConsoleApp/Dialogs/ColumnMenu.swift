@@ -10,7 +10,7 @@ struct ColumnMenu: ConsoleDialog {
     let hints: [KeyHint] = [("space", "show or hide"), ("←→", "move"), ("r", "reset"), ("enter", "done")]
 
     init(_ state: ConsoleState) {
-        let all = Array((state.panel.listing?.columns ?? []).indices)
+        let all = (state.panel.listing?.columns ?? []).enumerated().filter { !$1.leads }.map(\.offset)
         let chosen = state.chosenColumns(of: state.panel) ?? all
         (order, shown) = (chosen + all.filter { !chosen.contains($0) }, Set(chosen))
     }
@@ -22,7 +22,7 @@ struct ColumnMenu: ConsoleDialog {
         }
         var next = self
         switch key {
-        case " " where columns[order[cursor]].isName: state.status = .note("The column of the names always stays.")
+        case " " where columns[order[cursor]].isName: state.status = .note("The name column cannot be hidden.")
         case " ": next.shown.formSymmetricDifference([order[cursor]])
         case .left, "h", "K": next.moveColumn(by: -1)
         case .right, "l", "J": next.moveColumn(by: 1)

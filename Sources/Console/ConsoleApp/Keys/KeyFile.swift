@@ -50,9 +50,9 @@ struct KeyFile {
 
     private mutating func read() throws(FileError) {
         guard let root = file.root else { return }
-        for field in try file.fields(of: root, at: nil, expected: "the names of actions, each with its keys") {
+        for field in try file.fields(of: root, at: nil, expected: "action names, each with its keys") {
             guard let action = Action.named(field.name) else {
-                errors.append(file.error(field.key, field.name, "there is no such action; : and Tab list all"))
+                errors.append(file.error(field.key, field.name, "there is no such action; : then Tab lists them all"))
                 continue
             }
             read(field.value, of: action)
@@ -65,7 +65,7 @@ struct KeyFile {
             return
         }
         if texts.isEmpty, Self.indispensable.contains(action) {
-            errors.append(file.error(node, action.name, "this action needs a key"))
+            errors.append(file.error(node, action.name, "this action requires a key"))
         }
         keys[action] = []
         for (text, node) in texts {
@@ -83,9 +83,9 @@ struct KeyFile {
         for (letter, same) in Key.indistinguishable {
             let names = ["ctrl-", "control-", "^"].map { "\($0)\(letter)" }
             guard names.contains(name.lowercased()) else { continue }
-            return "a terminal cannot tell '\(name)' from '\(same.name)'; name another key"
+            return "a terminal cannot tell '\(name)' from '\(same.name)'; choose another key"
         }
-        return "there is no key '\(name)'; write a, space, ctrl-d, F1, esc, enter, tab, up, pgdn …"
+        return "there is no key '\(name)'; try a, space, ctrl-d, F1, esc, enter, tab, up, pgdn …"
     }
 
     /// Reports every key of the file that has another action in the same place already.
@@ -100,7 +100,7 @@ struct KeyFile {
                 errors.append(
                     file.error(
                         binding.node, own.name,
-                        "'\(binding.key.name)' is '\(other.name)' already in "
+                        "'\(binding.key.name)' is already bound to '\(other.name)' in "
                             + places.map(\.title).joined(separator: ", ") + "; give one of them another key"))
             }
         }

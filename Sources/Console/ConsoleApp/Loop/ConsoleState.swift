@@ -68,6 +68,10 @@ package struct ConsoleState: PanelContext {
     /// The guided tour; nil if there is none or the user has hidden it.
     var tour: Tour?
     var trail = Trail()
+    package var chartSpan: ChartSpan {
+        chosenSpan ?? (monitor.capabilities?.keepsHistory == true ? .tenMinutes : .minute)
+    }
+    var chosenSpan: ChartSpan?
     /// Whether tables keep all their columns and are scrolled sideways.
     var showsAllColumns = false
     /// Earlier states of the monitor, to look back.

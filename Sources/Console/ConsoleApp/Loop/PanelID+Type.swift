@@ -50,7 +50,7 @@ extension PanelID {
 
     /// What it takes to open the panel.
     var needs: [Precondition] {
-        var live = Precondition { $0.isReplay ? "a recording does not have this" : nil }
+        var live = Precondition { $0.isReplay ? "not available in a recording" : nil }
         live.isFeature = true
         return (isRecorded ? [] : [live]) + type.needs
     }

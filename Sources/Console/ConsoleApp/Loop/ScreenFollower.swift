@@ -53,7 +53,8 @@ extension ConsoleState {
         // Small charts under a list fill from the polls: they are not worth a request for each selected row.
         let hasPreview = panel == .queues && isTall
         guard let ref = list.opened ?? (hasPreview ? list.selection : nil) else { return nil }
-        return charts(of: ref).first?.subject
+        let subject = charts(of: ref).first?.subject
+        return chartSpan == .minute ? subject : subject?.queue.map(ChartSubject.queueHour) ?? subject
     }
 }
 

@@ -1,4 +1,5 @@
 import WarrenChanges
+import WarrenConfig
 
 /// The state of a broker and the text of a panel, taken once and without a terminal: what `warren snapshot` prints.
 package struct Snapshot: Sendable {
@@ -16,6 +17,60 @@ package struct Snapshot: Sendable {
     ///
     /// - Throws: An `EncodingError` if a figure is no finite number.
     package func json() throws -> String { try SnapshotDocument(state).printableJSON() }
+
+    /// A list as a plain table with all its rows and whole names; nil for a panel that is no list. The pages that the panel has not
+    /// loaded are read from `endpoint`.
+    /// - Returns: The lines, and what is missing if the list is not complete.
+    package func table(from endpoint: any Inspecting) async throws(EndpointError) -> (lines: [String], gap: String?)? {
+        guard state.panel.listing != nil else { return nil }
+        var (state, vhost) = (state, state.pageRequest.vhost)
+        func complete<Item>(_ sample: Sample<Page<Item>>, _ read: (Int) async throws(EndpointError) -> Page<Item>)
+            async throws(EndpointError) -> Sample<Page<Item>>
+        {
+            guard sample.value?.isWhole == false else { return sample }
+            var (items, number): ([Item], Int) = ([], 1)
+            while true {
+                let page = try await read(number)
+                items += page.items
+                if page.items.isEmpty || number >= page.pageCount {
+                    return sample.map { [items] _ in Page(whole: items) }
+                }
+                number += 1
+            }
+        }
+        func request(_ page: Int) -> ListRequest {
+            var request = ListRequest(vhost: vhost)
+            request.page = page
+            return request
+        }
+        switch state.panel {
+        case .queues:
+            state.monitor.queues = try await complete(state.monitor.queues) { page throws(EndpointError) in
+                // The order of the names does not change between two pages.
+                var request = QueuePageRequest(pageSize: EndpointCapabilities.largestPage, sort: .name, vhost: vhost)
+                request.page = page
+                return try await endpoint.queues(request)
+            }
+        case .exchanges:
+            state.monitor.exchanges = try await complete(state.monitor.exchanges) { page throws(EndpointError) in
+                try await endpoint.exchanges(request(page))
+            }
+        case .connections:
+            state.monitor.connections = try await complete(state.monitor.connections) { page throws(EndpointError) in
+                try await endpoint.connections(request(page))
+            }
+        case .channels:
+            state.monitor.channels = try await complete(state.monitor.channels) { page throws(EndpointError) in
+                try await endpoint.channels(request(page))
+            }
+        default: break
+        }
+        state.updateList(of: state.panel)
+        let cut = state.panel.listing?.scope(state).flatMap {
+            $0.isWhole ? nil : "only \(state.panel.count($0.loaded, of: $0.total)) are listed"
+        }
+        return (state.table(of: state.list).plainLines(state.list.rows), cut ?? state.monitor.hidden(from: state.panel))
+    }
 
     /// Asks the endpoints and draws a panel at a size. The first endpoint that answers is used. With `watching` they
     /// are asked for so long, so that the panel has a history. Unless it `diagnoses`, the header counts no problems.
@@ -70,6 +125,12 @@ extension Snapshot {
     init(of monitor: MonitorState, settings: ConsoleSettings, size: Size, panel: PanelID = .queues) {
         var state = ConsoleState(settings: settings, monitor: monitor, size: size, panel: panel)
         state.isSnapshot = true
+        if panel == .events, let log = settings.actionLog {
+            do { try state.restoreEvents(from: EventFile(beside: log)) } catch {
+                _ = state.refuse("Earlier events cannot be read: \(error.systemReason)")
+            }
+            state.updateList(of: .events)
+        }
         self.init(state: state, text: state.render().text)
     }
 }

@@ -61,8 +61,8 @@ struct TerminalSession {
         switch screen.copy(text) {
         case .sent: mailbox.post(.done("copied \(text.brief)"))
         case .sentToMultiplexer:
-            mailbox.post(.trouble("\(text.brief) may not be copied: a tmux on the way needs 'set -s set-clipboard on'"))
-        case .impossible: mailbox.post(.trouble("not copied: this terminal has no clipboard for programs"))
+            mailbox.post(.trouble("\(text.brief) may not have been copied: tmux requires 'set -s set-clipboard on'"))
+        case .impossible: mailbox.post(.trouble("not copied: this terminal does not support clipboard access"))
         }
     }
 
@@ -78,7 +78,7 @@ struct TerminalSession {
             let capabilities = client.isEmpty ? "" : try await tmux(["show-messages", "-T", "-t", client])
             return capabilities.contains(" Ms: (string)")
                 ? .done("copied \(text.brief)")
-                : .trouble("\(text.brief) is only in tmux's paste buffer: tmux knows no clipboard of this terminal")
+                : .trouble("\(text.brief) is only in tmux's paste buffer: tmux cannot access this terminal's clipboard")
         } catch {
             return .trouble("not copied: tmux \(error.reason)")
         }
@@ -88,6 +88,6 @@ struct TerminalSession {
 extension String {
     /// What to call a text that is copied.
     fileprivate var brief: String {
-        utf8.count > 255 || contains(where: \.isNewline) ? "a text of \(utf8.count.grouped) bytes" : self
+        utf8.count > 255 || contains(where: \.isNewline) ? "\(utf8.count.grouped) bytes of text" : self
     }
 }

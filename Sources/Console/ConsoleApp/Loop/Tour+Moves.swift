@@ -5,11 +5,11 @@ import WarrenRecording
 extension Tour.Step {
     func goal(_ state: ConsoleState) -> String {
         switch self {
-        case .declare: "declare a queue of your own"
-        case .purge: "\(Tour.full.name) piles up; purge it"
+        case .bind: "audit drops messages; bind a queue"
+        case .purge: "\(Tour.full.name) is growing; purge it"
         case .free: "pay-2 is stuck; close its connection"
-        case .sendBack: "send the dead letters back"
-        case .crash: "crash a node"
+        case .sendBack: "browse the dead letters, send them back"
+        case .crash: "crash a node and watch the failover"
         case .restart: "bring \(state.liveMonitor.deadNode?.prefix { $0 != "@" } ?? "the node") back"
         }
     }
@@ -17,12 +17,15 @@ extension Tour.Step {
     /// What the user does next: "press 2".
     func nextMove(_ state: ConsoleState) -> String {
         func press(_ action: Action) -> String { "press \(state.keyName(of: action))" }
-        let action = isBrowsing(state) ? .moveMessages : self.action
+        let hasMarks = state.feed?.log.marks.isEmpty == false
+        let action = isBrowsing(state) ? hasMarks ? .moveMessages : .markMessages : self.action
         if let dialog = state.dialog {
             // The tour must not confirm a change of another object.
             return state.lastAction == action && isAimed(state) ? move(in: dialog) : "press esc"
         }
         if state.past.shownTime != nil || state.monitor.isPaused { return press(.pause) }
+        if state.panel == .messages, state.feed?.isActive == true, !isBrowsing(state) { return press(.back) }
+        if isBrowsing(state), state.feed?.hold?.isReading != false { return "wait" }
         if state.status?.outcome == .pending || state[QueuesPanel.self].move != nil { return "wait" }
         if state.feed?.isActive == true, state.feed?.sendBack != nil { return "wait" }
         if self == .restart, state.monitor.deadNode == nil { return "watch it catch up" }
@@ -34,10 +37,10 @@ extension Tour.Step {
             return press(.stopMove)
         }
         if isAimed(state), state.refusal(of: action) == nil { return press(action) }
-        if state.panel == .overview, let step = stepInBox(state) { return press(step) }
+
         if state.keyScope != .panel(panel) { return press(.show(panel)) }
         let list = state.list
-        if let row = list.rows.firstIndex(where: { isTarget($0.ref, state) }), !state.actsOnMarks {
+        if let row = row(state), !state.actsOnMarks {
             return row == list.cursor ? "wait" : press(row > list.cursor ? .down : .up)
         }
         if state.actsOnMarks || !list.filter.isEmpty || list.problemsOnly { return press(.back) }
@@ -46,10 +49,10 @@ extension Tour.Step {
 
     private var action: Action {
         switch self {
-        case .declare: .declareQueue
+        case .bind: .bind
         case .purge: .purgeQueue
         case .free: .closeConnection
-        case .sendBack: .move
+        case .sendBack: .browse
         case .crash: .faultMenu
         case .restart: .restartNode
         }
@@ -58,7 +61,8 @@ extension Tour.Step {
     /// The panel that always offers the action.
     private var panel: PanelID {
         switch self {
-        case .declare, .purge, .sendBack: .queues
+        case .purge, .sendBack: .queues
+        case .bind: .exchanges
         case .free: .consumers
         case .crash, .restart: .failover
         }
@@ -66,7 +70,7 @@ extension Tour.Step {
 
     /// Whether the action would hit the right object now.
     private func isAimed(_ state: ConsoleState) -> Bool {
-        if self == .declare || self == .crash || (self == .restart && state.panel == .failover) { return true }
+        if self == .crash || (self == .restart && state.panel == .failover) { return true }
         return isBrowsing(state) || !state.actsOnMarks && state.targetObject.map { isTarget($0, state) } == true
     }
 
@@ -76,18 +80,15 @@ extension Tour.Step {
         return feed.isActive && feed.isQueue && feed.order.target == Tour.deadLetters
     }
 
-    /// The way to the target in the overview's focused box; nil if the box lacks the target, or it is selected.
-    private func stepInBox(_ state: ConsoleState) -> Action? {
-        let rows = OverviewPanel.focus(state).view(state).targets
-        guard let row = rows.firstIndex(where: { state.object(at: $0).map { isTarget($0, state) } == true }),
-            let selected = OverviewPanel.selection(state).flatMap(rows.firstIndex), row != selected
-        else { return nil }
-        return row > selected ? .down : .up
+    /// The row of the step's object in the open list; nil in another panel, and if the list lacks it.
+    func row(_ state: ConsoleState) -> Int? {
+        state.keyScope == .panel(panel) ? state.list.rows.firstIndex { isTarget($0.ref, state) } : nil
     }
 
     private func isTarget(_ ref: ObjectRef, _ state: ConsoleState) -> Bool {
         switch self {
-        case .declare, .crash: false
+        case .crash: false
+        case .bind: ref == .exchange(Tour.unbound.exchange)
         case .purge: ref == .queue(Tour.full)
         case .sendBack: ref == .queue(Tour.deadLetters)
         case .restart: ref == state.monitor.deadNode.map { .node($0) }
@@ -109,19 +110,23 @@ extension Tour.Step {
         case let menu as FaultMenu:
             menu.choices.first { $0.fault == .node(menu.node.name, .crash) && $0.reason == nil }
                 .map { "press \($0.key.shortName)" } ?? "press esc"
-        case let form as Form: self == .sendBack ? Self.move(inMoveForm: form) : Self.move(inDeclareForm: form)
+        case let form as Form:
+            form.fields.contains { $0.key == .targetType } ? Self.move(inMoveForm: form) : Self.move(inPlainForm: form)
         default: "press esc"
         }
     }
 
-    private static func move(inDeclareForm form: Form) -> String {
-        if form.focused?.key == .name, form.fields[.name].text.isEmpty { return "type a name" }
+    private static func move(inPlainForm form: Form) -> String {
+        if let field = form.fields.first(where: { $0.key == .queue }), field.text != Tour.unbound.queue {
+            let isBegun = form.focused?.key == .queue && Tour.unbound.queue.hasPrefix(field.text)
+            return isBegun ? "type \(Tour.unbound.queue)" : "press esc"
+        }
         return form.focus == form.cancel ? "press tab" : form.problem == nil ? "press enter" : "press esc"
     }
 
     private static func move(inMoveForm form: Form) -> String {
         if case .change(let mutation)? = try? form.make(form.fields),
-            (mutation.request as? MoveOrder ?? (mutation.request as? Mutation.Reading)?.order)?.target == .origin
+            (mutation.request as? MoveOrder)?.target == .origin
         {
             return form.focus == form.cancel ? "press tab" : "press enter"
         }

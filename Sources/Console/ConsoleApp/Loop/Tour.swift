@@ -5,17 +5,22 @@ import WarrenMessagesModel
 ///
 /// A step is done when the broker has done it, in any order and by any keys.
 struct Tour: Sendable {
-    enum Step: CaseIterable, Sendable { case declare, purge, free, sendBack, crash, restart }
+    enum Step: CaseIterable, Sendable { case crash, restart, free, purge, sendBack, bind }
 
     /// The queues of the demo's shop that the user repairs.
     static let full = QueueID(vhost: "/", name: "invoices")
     static let stuck = QueueID(vhost: "/", name: "payments")
     static let deadLetters = QueueID(vhost: "/", name: "orders.eu.dlq")
 
+    /// The exchange whose messages reach no queue, and the queue that should get them.
+    static let unbound = (exchange: ObjectID(vhost: "/", name: "audit"), queue: "audit.tx")
+
     /// How long the effect of a change may take to show: a consumer reconnects, and the monitor polls.
     private static let effectTime: Duration = .seconds(4)
 
     private var done: Set<Step> = []
+    /// The step whose object the tour has selected.
+    private var aimed: Step?
     private var lastChange: (action: Action?, at: Duration)?
 
     /// The steps that are possible: a read-only console changes nothing, and a broker of one node cannot lose one.
@@ -33,7 +38,9 @@ struct Tour: Sendable {
     /// Takes note of a change that the broker has made.
     mutating func observe(_ mutation: Mutation, _ result: MutationResult, by action: Action?, at now: Duration) {
         lastChange = (action, now)
-        if mutation.creates?.panel == .queues { done.insert(.declare) }
+        if case .binding(let binding)? = mutation.evidence, binding.sourceID == Self.unbound.exchange {
+            done.insert(.bind)
+        }
         switch result {
         case .removed where mutation.target == Self.full: done.insert(.purge)
         case .moved where mutation.target == Self.full && mutation.kind == .purge: done.insert(.purge)
@@ -47,6 +54,13 @@ struct Tour: Sendable {
     /// Whether an action has made a change that may not show on the screen yet.
     func awaitsEffect(of action: Action, at now: Duration) -> Bool {
         lastChange.map { $0.action == action && now - $0.at < Self.effectTime } ?? false
+    }
+
+    /// The object of the step, the first time that the open list has it. After that the selection is the user's again.
+    mutating func rowToSelect(_ state: ConsoleState) -> Int? {
+        guard let step = step(state), step != aimed, state.dialog == nil, let row = step.row(state) else { return nil }
+        aimed = step
+        return row
     }
 
     /// Takes note of the broker's state.

@@ -78,7 +78,7 @@ extension ConsoleState {
         }
         if unknownResults.contains(where: { $0.mutation == mutation }) {
             status = .note(
-                "\(mutation.words.verb): the same change was sent, and its result is unknown")
+                "\(mutation.words.verb): the same change was already sent, and its result is unknown")
             return []
         }
         if let refusal = mutation.refusal(self) {
@@ -111,7 +111,7 @@ extension ConsoleState {
         let messages = monitor.overview.value?.queueTotals.messages?.value ?? 0
         guard connections > 0 || messages > 0 else {
             return monitor.isPaused || monitor.overview.isStale
-                ? "The broker runs in this process; the data is old, so clients may be connected." : nil
+                ? "The broker runs in this process. Clients may be connected; the data is out of date." : nil
         }
         let clients = connections == 1 ? "1 connection is" : "\(connections.grouped) connections are"
         let held = messages == 1 ? "1 message is" : "\(messages.grouped) messages are"
@@ -123,7 +123,7 @@ extension ConsoleState {
     mutating func leave(_ way: LeaveQuestion.Way) -> [Effect] {
         // A process that is stopped would keep the messages from their consumers, and then lose its connection.
         if way == .suspend, feed?.isHolding == true {
-            status = .note("the held messages go back first; \(keyName(of: .suspend)) then suspends")
+            status = .note("requeueing the held messages first; press \(keyName(of: .suspend)) again to suspend")
             return apply(stopReading())
         }
         if way == .suspend, lossOnQuit == nil { return [.suspend] }

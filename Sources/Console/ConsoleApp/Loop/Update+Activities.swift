@@ -9,7 +9,7 @@ extension ConsoleState {
     var activityLine: String? {
         let activities = activities
         return activities.first { $0.lineElsewhere != nil }?.line ?? others.activity
-            ?? activities.compactMap(\.line).first
+            ?? activities.compactMap(\.line).first ?? MessagesPanel.reminder(self)
     }
 
     /// Stops the work of the open panel, or else the most important work, or else the wait for an unknown result.

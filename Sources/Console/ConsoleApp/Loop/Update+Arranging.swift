@@ -40,7 +40,7 @@ extension ConsoleState {
     /// alphabetical order.
     mutating func sort(byKey key: Int) -> [Effect] {
         guard let listing = panel.listing else { return [] }
-        let isNumber = listing.sortKeys[key].column.map { listing.columns[$0].alignsRight } ?? false
+        let isNumber = listing.sortKeys[key].column.map { listing.columns[$0].kind != .text } ?? false
         let isDescending = wantedOrder.flatMap { $0.key == key ? !$0.isDescending : nil } ?? isNumber
         preferences.orders[panel.name] = Preferences.Order(by: listing.sortKeys[key].title, descending: isDescending)
         return setOrder(ListOrder(key: key, isDescending: isDescending), of: panel)
@@ -49,10 +49,9 @@ extension ConsoleState {
     mutating func invertSort() -> [Effect] { wantedOrder.map { sort(byKey: $0.key) } ?? [] }
 
     mutating func setOrder(_ order: ListOrder, of panel: PanelID) -> [Effect] {
-        if let request = panel.listing?.arranger.request(orderedBy: order, self) { return requestPage(request) }
         self[panel].order = order
         updateList(of: panel)
-        return []
+        return panel.listing?.arranger.request(orderedBy: order, self).map { requestPage($0) } ?? []
     }
 
     mutating func requestPage(_ request: QueuePageRequest) -> [Effect] {

@@ -3,7 +3,7 @@ extension ConsoleState {
     /// Copies the name of the selected object to the terminal's clipboard.
     mutating func copyName() -> [Effect] {
         guard let name = targetObject?.id.name, !name.isEmpty else {
-            status = .note("copy: it has no name")
+            status = .note("copy: the selection has no name")
             return []
         }
         return [.copy(name)]

@@ -1,9 +1,30 @@
 import WarrenRecording
+import WarrenReports
 
 /// Going back and forward in time.
 extension ConsoleState {
     /// The time on the screen: now, or that of an earlier state.
     package var viewedAt: Duration { playback?.position ?? past.shownTime ?? now }
+
+    package func timeAxis(_ span: ChartSpan, about subject: String?) -> TimeAxis {
+        let (end, clock) = (monitor.wallClock + viewedAt / .seconds(1), clock)
+        // A problem that was there before the console did not begin when it was first seen.
+        let older = Set(verdict.alarms.flatMap(\.problems).filter { !$0.isBeginKnown }.map(\.title))
+        let events = self[EventsPanel.self].events.filter {
+            end - $0.time < span.length / .seconds(1) && $0.time <= end && $0.kind != .console && $0.level != .good
+                && !($0.kind == .problem && older.contains($0.subject))
+                && (subject == nil || $0.subject == subject || [.node, .alarm].contains($0.kind))
+        }
+        let marks = events.map { event -> TimeAxis.Mark in
+            let severity: Problem.Severity =
+                event.level == .critical ? .critical : event.level == .warning ? .warning : .info
+            return (.seconds(end - event.time), severity == .info ? "•" : severity.sign, severity.role)
+        }
+        let isLive = !showsPast
+        return TimeAxis(span: span, marks: marks) { age in
+            age == .zero && isLive ? "now" : String(clock.time(end - age / .seconds(1)).prefix(span == .minute ? 8 : 5))
+        }
+    }
 
     /// Stores a new state of the monitor. If an earlier state is on the screen, it stays there.
     mutating func receive(_ state: MonitorState) {
@@ -34,7 +55,7 @@ extension ConsoleState {
         guard let first = past.moments.first?.state.time, let last = past.moments.last?.state.time else { return false }
         guard time >= monitor.wallClock, wanted >= first - .seconds(5), wanted <= last + .seconds(5) else {
             let ends = [first, last].map { clock.time(monitor.wallClock + $0 / .seconds(1)) }
-            status = .note("There is data only from \(ends[0]) to \(ends[1]).")
+            status = .note("Data is only available from \(ends[0]) to \(ends[1]).")
             return false
         }
         let later = orLater ? past.moments.firstIndex { $0.state.time >= wanted } : nil
@@ -51,7 +72,7 @@ extension ConsoleState {
 
     private mutating func stand(at state: MonitorState) {
         playback = playback.map { Playback(position: state.time, speed: $0.speed, isPlaying: false) }
-        let keys = "The key \(keyName(of: .past)) goes back and \(keyName(of: .future)) goes on; \(keyName(of: .pause))"
+        let keys = "Press \(keyName(of: .past)) for earlier, \(keyName(of: .future)) for later; \(keyName(of: .pause))"
         status = .note(
             past.shownTime == nil ? "Live again" : keys + (playback == nil ? " returns to live data" : " plays"))
         show(state)

@@ -34,8 +34,12 @@ extension ConsoleState {
     }
 
     mutating func scrollColumns(_ step: Int) {
-        if step > 0, tableLayout.dropped == 0 { return }
-        list.firstColumn = max(0, list.firstColumn + step)
+        let before = tableLayout.places.map(\.index)
+        // Scrolling past a column that had no room would change nothing on the screen.
+        for _ in list.listing?.columns ?? [] where tableLayout.places.map(\.index) == before {
+            if step > 0 ? tableLayout.dropped == 0 : list.firstColumn == 0 { return }
+            list.firstColumn += step
+        }
     }
 
     // MARK: Opening and going back
@@ -43,7 +47,7 @@ extension ConsoleState {
     mutating func openSelected() -> [Effect] {
         guard keyScope.isDetail else { return targetObject.map { open($0) } ?? [] }
         guard let opens = list.detail.target(in: detailLines)?.opens else {
-            status = .note("Nothing to open on this line. ↑↓ select another.")
+            status = .note("Nothing to open on this line. Use ↑↓ to select another.")
             return []
         }
         return open(opens)

@@ -47,7 +47,12 @@ extension ConsoleState {
         effects += settle()
         if var tour {
             tour.observe(self)
+            let row = tour.rowToSelect(self)
             self.tour = tour
+            if let row {
+                list.select(row: row)
+                effects += settle()
+            }
         }
         return effects
     }

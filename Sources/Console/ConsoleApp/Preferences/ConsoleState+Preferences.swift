@@ -36,7 +36,7 @@ extension ConsoleState {
         do {
             return restore(try file.load())
         } catch {
-            status = StatusMessage(outcome: .failed, text: "Theme, columns and sort order are not restored: \(error)")
+            status = StatusMessage(outcome: .failed, text: "Theme, columns and sort order were not restored: \(error)")
             return []
         }
     }
@@ -47,7 +47,7 @@ extension ConsoleState {
         do {
             try file.save(changesFrom: old, to: preferences)
         } catch {
-            status = StatusMessage(outcome: .failed, text: "This choice is not saved for the next start: \(error)")
+            status = StatusMessage(outcome: .failed, text: "This setting could not be saved: \(error)")
         }
     }
 }

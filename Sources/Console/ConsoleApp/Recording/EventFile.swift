@@ -26,7 +26,7 @@ struct EventFile: Sendable {
     }
 
     func append(_ events: [LoggedEvent], of broker: String) throws {
-        let size = try file.appendLines(events.map { Line(broker: broker, event: $0) }, called: "the file of events")
+        let size = try file.appendLines(events.map { Line(broker: broker, event: $0) }, called: "the event log")
         guard size > Self.maxSize else { return }
         if FileManager.default.fileExists(atPath: older.path(percentEncoded: false)) {
             try FileManager.default.removeItem(at: older)

@@ -80,7 +80,7 @@ struct SavePast: Hashable, Sendable {
                 let writer = try RecordingWriter(path: path)
                 try writer.add(past, events, of: broker)
                 writer.close()
-                mailbox.post(.done("saved; 'warren replay \(path)' shows it"))
+                mailbox.post(.done("saved; view it with 'warren replay \(path)'"))
             } catch {
                 mailbox.post(.trouble("\(error)"))
             }

@@ -25,7 +25,7 @@ extension ConsoleState {
         self[EventsPanel.self].restore(recording.events)
         updateRows()
         status = .note(
-            (recording.isCutOff ? "The file is cut off; this is all before the cut. " : "")
+            (recording.isCutOff ? "The file is truncated; showing what could be read. " : "")
                 + "\(keyName(of: .pause)) pause, \(keyName(of: .faster)) faster, \(keyName(of: .past)) "
                 + "\(keyName(of: .future)) step, :goto TIME, :events")
     }

@@ -22,7 +22,7 @@ struct ThemeFile {
 
     private func theme(_ name: String) throws(FileError) -> Theme {
         guard let root = file.root else {
-            throw FileError(file: file.name, line: 1, reason: "the file is empty; it needs 'styles'")
+            throw FileError(file: file.name, line: 1, reason: "the file is empty; 'styles' is required")
         }
         let top = try file.fields(of: root, at: nil, allowed: ["styles", "name"])
         guard let stylesNode = top["styles"] else { throw file.error(root, "styles", "the styles are missing") }
@@ -55,7 +55,7 @@ struct ThemeFile {
         } else if let background {
             behind = background
         } else {
-            throw file.error(node, path + ".bg", "'text' needs a background")
+            throw file.error(node, path + ".bg", "'text' requires a background")
         }
         var result = Theme.Look(
             foreground: try color(foreground, at: path + ".fg"), background: behind,
@@ -69,7 +69,7 @@ struct ThemeFile {
     private func color(_ node: Node, at path: String) throws(FileError) -> ThemeColor {
         guard let text = node.scalar?.string, let color = ThemeColor(hex: text) ?? ThemeColor(name: text) else {
             let names = ThemeColor.names.joined(separator: ", ")
-            throw file.error(node, path, "a colour is written \"#rrggbb\", in quotes, or is one of \(names)")
+            throw file.error(node, path, "a colour must be \"#rrggbb\", in quotes, or one of \(names)")
         }
         return color
     }

@@ -40,7 +40,7 @@ package struct ThemeLibrary: Sendable {
         guard let theme = themes.first(where: { $0.name == wanted }) else {
             let names = themes.map(\.name).joined(separator: ", ")
             throw FileError(
-                file: nil, reason: "there is no theme \(wanted); there are \(names), or name a file by its path")
+                file: nil, reason: "there is no theme \(wanted); use one of \(names), or the path of a file")
         }
         bringFirst(theme)
     }

@@ -3,7 +3,8 @@ package enum ChartUnit {
     case count, perSecond, bytes, bytesPerSecond
 
     private var isBytes: Bool { self == .bytes || self == .bytesPerSecond }
-    private var suffix: String { self == .perSecond || self == .bytesPerSecond ? "/s" : "" }
+    var isRate: Bool { self == .perSecond || self == .bytesPerSecond }
+    private var suffix: String { isRate ? "/s" : "" }
 
     /// A value with its unit: "1816/s", "212M"; "–" for nil.
     func figure(_ value: Double?) -> String {
@@ -11,6 +12,10 @@ package enum ChartUnit {
         return (isBytes ? Figures.octets(value) : self == .count ? Figures.whole(value) : Figures.rate(value)) + suffix
     }
 
-    /// A scale as sparklines and the overview write it: "0–3k/s".
-    func scale(top: Double) -> String { "0–" + (isBytes ? Figures.octets(top) : Figures.scale(top)) + suffix }
+    /// A value at the edge of a scale. A count has all its digits, because the range of a backlog may be narrow.
+    func label(_ value: Double) -> String {
+        isBytes
+            ? Figures.octets(value)
+            : isRate || value >= 1e7 ? Figures.scale(value) : String(Int(exactly: value.rounded()) ?? 0)
+    }
 }

@@ -50,14 +50,3 @@ package struct FilledChart {
         return max(1, Int((min(value / top, 1) * Double(steps)).rounded()))
     }
 }
-
-extension Canvas {
-    /// Draws a ``FilledChart`` of one row. The sparklines of one column get the same `top`.
-    package mutating func putSparkline(
-        _ values: [Double?], _ role: ThemeRole, top: Double, column: Int, row: Int, width: Int,
-        on background: ThemeRole? = nil
-    ) {
-        let area = Rect(column: column, row: row, columns: width, rows: 1)
-        FilledChart(values, role, top: top).draw(in: area, on: background, &self)
-    }
-}

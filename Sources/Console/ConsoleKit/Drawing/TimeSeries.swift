@@ -1,41 +1,57 @@
-/// Converts samples to the points of a chart: the last `span` before `end`, oldest first.
-@usableFromInline package enum TimeSeries {
-    /// Charts show the last minute.
-    @usableFromInline package static let span: Duration = .seconds(60)
+/// How much time a chart shows.
+package enum ChartSpan: String, CaseIterable, Sendable {
+    case minute = "1m"
+    case tenMinutes = "10m"
+    case hour = "1h"
 
-    /// One value for each of `count` equal parts of the span: the last sample in it, or the previous one if a slow
-    /// endpoint sent none in that part. `nil` before the first sample, after the samples have stopped, and for a
-    /// value that was not provided.
+    package var length: Duration { .seconds(self == .minute ? 60 : self == .tenMinutes ? 600 : 3_600) }
+    package var next: ChartSpan { self == .minute ? .tenMinutes : self == .tenMinutes ? .hour : .minute }
+}
+
+/// Converts samples to the points of a chart.
+@usableFromInline package enum TimeSeries {
+    /// One value for each of `count` equal parts of the span before `end`, the oldest first: the mean of the samples in that part,
+    /// or else a point on the line between its neighbours. Nil before the first sample, where samples are missing, and for a value
+    /// that was not reported.
     @inlinable package static func buckets<Point>(
         _ points: some BidirectionalCollection<Point>, time: (Point) -> Duration, value: (Point) -> Double?,
-        end: Duration, count: Int, span: Duration = TimeSeries.span
+        end: Duration, count: Int, span: Duration = .seconds(60)
     ) -> [Double?] {
-        var samples: [(time: Duration, value: Double?)] = []
+        var samples: [(time: Double, value: Double?)] = []
         var earlier = 0
-        for point in points.reversed() {
-            samples.append((time(point), value(point)))
-            // The last sample before the span may reach into it, and the one before that tells how far.
+        for point in points.reversed() where time(point) <= end {
+            samples.append((time(point) / .seconds(1), value(point)))
+            // The last sample before the span reaches into it, and the one before that gives the interval.
             if time(point) <= end - span { earlier += 1 }
-            if earlier == 2 { break }
+            if earlier == 3 { break }
         }
-        return buckets(newestFirst: samples, end: end, count: count, span: span)
+        return buckets(samples.reversed(), end: end / .seconds(1), count: count, span: span / .seconds(1))
     }
 
     @usableFromInline static func buckets(
-        newestFirst samples: [(time: Duration, value: Double?)], end: Duration, count: Int, span: Duration
+        _ samples: [(time: Double, value: Double?)], end: Double, count: Int, span: Double
     ) -> [Double?] {
         guard count > 0 else { return [] }
-        let step = span / count
-        var (rest, limit) = (samples[...], end - step * count)
-        var latest: (value: Double?, time: Duration, until: Duration)?
-        return (0..<count).map { _ in
-            limit += step
-            while let (time, value) = rest.last, time <= limit {
-                // A sample holds for three of its intervals, and at least for three of RabbitMQ's.
-                latest = (value, time, time + max(.seconds(5), time - (latest?.time ?? time)) * 3)
-                rest.removeLast()
+        let step = span / Double(count)
+        // The parts begin at multiples of their length, so that a point keeps its height while it moves.
+        let start = ((end / step).rounded(.up) - Double(count)) * step
+        var next = samples.firstIndex { $0.time > start } ?? samples.count
+        return (1...count).map { part in
+            let limit = min(start + step * Double(part), end)
+            var (sum, known) = (0.0, 0.0)
+            while next < samples.count, samples[next].time <= limit || part == count {
+                if let value = samples[next].value { (sum, known) = (sum + value, known + 1) }
+                next += 1
             }
-            return latest.flatMap { limit <= $0.until ? $0.value : nil }
+            if known > 0 { return sum / known }
+            guard next > 0, case (let time, let value?) = samples[next - 1] else { return nil }
+            // Samples are missing after three of their intervals, and at least three of RabbitMQ's.
+            let neighbour = next > 1 ? next - 1 : min(2, samples.count - 1)
+            let patience = 3 * max(5, samples[neighbour].time - samples[max(0, neighbour - 1)].time)
+            guard next < samples.count else { return limit - time <= patience ? value : nil }
+            let gap = samples[next].time - time
+            guard gap <= patience, let later = samples[next].value else { return nil }
+            return value + (later - value) * (limit - time) / gap
         }
     }
 }

@@ -4,6 +4,7 @@ package import WarrenPattern
 ///
 /// ```
 /// orders            the name or a column of text contains it, ignoring case
+/// bill*.dlq         `*` stands for any characters
 /// !test             none of them does
 /// ~^orders\.(eu|us) one of them matches the regular expression (PCRE2), ignoring case
 /// ready>1000        a field or the title of a column, with = != < <= > >= and numbers with k, M, G
@@ -42,8 +43,12 @@ package struct Filter<Item>: Sendable {
         let compared = (fields + columns).compactMap { $0.value }
         let searched = columns.filter { $0.isSearched || searchesColumns && $0.isShown && $0.kind == .text }
             .compactMap { $0.value }
+        // An expression such as `\D` must select the same names here as on a broker that applies it.
+        let matched = searchesColumns ? searched : Array(searched.prefix(1))
         self.compared = compared
-        test = Self.join(terms.map { Self.test($0, compared: compared, searched: searched) }[...], decidedBy: false)
+        test = Self.join(
+            terms.map { Self.test($0, compared: compared, searched: searched, matched: matched) }[...], decidedBy: false
+        )
     }
 
     /// Whether everything passes.
@@ -71,10 +76,15 @@ package struct Filter<Item>: Sendable {
         terms.allSatisfy { if case .field(let place, _, _) = $0.test { compared[place](item) != nil } else { true } }
     }
 
-    private static func test(_ term: FilterTerm, compared: [Column<Item>.Value], searched: [Column<Item>.Value]) -> Test
-    {
+    private static func test(
+        _ term: FilterTerm, compared: [Column<Item>.Value], searched: [Column<Item>.Value],
+        matched: [Column<Item>.Value]
+    ) -> Test {
         let isInverse = term.isInverse
-        func anyText(_ holds: @escaping @Sendable (String, inout Pattern.Budget) throws -> Bool) -> Test {
+        func anyText(
+            in searched: [Column<Item>.Value],
+            _ holds: @escaping @Sendable (String, inout Pattern.Budget) throws -> Bool
+        ) -> Test {
             let tests = searched.map { value -> Test in
                 { if case .text(let text)? = value($0) { try holds(text, &$1) } else { false } }
             }
@@ -82,8 +92,8 @@ package struct Filter<Item>: Sendable {
             return { try isFound($0, &$1) != isInverse }
         }
         switch term.test {
-        case .contains(let needle): return anyText { text, _ in text.contains(ignoringCase: needle) }
-        case .matches(let pattern): return anyText { try pattern.matches($0, budget: &$1) }
+        case .contains(let needle): return anyText(in: searched) { text, _ in text.contains(ignoringCase: needle) }
+        case .matches(let pattern): return anyText(in: matched) { try pattern.matches($0, budget: &$1) }
         case .field(let place, let comparison, let wanted):
             let value = compared[place]
             return { item, _ in value(item).map { comparison.holds($0, wanted) != isInverse } ?? false }
@@ -100,13 +110,13 @@ package struct Filter<Item>: Sendable {
 
     /// The lines of the help about filters for these columns: the forms, then every field with its meaning.
     package static func help(columns: [Column<Item>], searchesColumns: Bool) -> [(form: String, meaning: String)] {
-        let place = searchesColumns ? "the name or a column" : "the name"
+        let place = searchesColumns ? "the name or a column" : "the name, vhost or type"
         let forms = [
-            ("text  !text", "\(place) contains the text; does not contain it"),
-            ("~regex", "\(place) matches the expression (PCRE), ignoring case"),
+            ("text  !text", "\(place) contains the text (with !, does not); * stands for any characters"),
+            ("~regex", "\(searchesColumns ? place : "the name") matches the expression (PCRE), ignoring case"),
             (
                 "field>1000",
-                "a field below, or a column's title; = != < <= > >=; numbers with k, M, G; terms joined by spaces"
+                "a field below or a column title; = != < <= > >=; numbers may use k, M, G; separate terms with spaces"
             ),
         ]
         return forms + columns.compactMap(\.field).map { ($0.name, $0.meaning) }

@@ -13,7 +13,7 @@ struct FilterParser {
     /// The columns of the list. A field of the same name comes first.
     let columns: [Field]
 
-    /// The names of a column in a filter: "NO ACK" is `no-ack`, and "PUB/s" is `pub/s` or `pub`.
+    /// The names of a column in a filter: "LAST ACK" is `no-ack`, and "PUB/s" is `pub/s` or `pub`.
     static func names(ofColumn title: String) -> [String] {
         let name = String(title.lowercased().map { $0 == " " ? "-" : $0 })
         return name.hasSuffix("/s") ? [name, String(name.dropLast(2))] : [name]
@@ -66,21 +66,38 @@ struct FilterParser {
         if isInverse { rest = rest.dropFirst() }
         guard let first = rest.first else {
             let column = word.column + (isInverse ? 1 : 0)
-            throw FilterError(column: column, problem: "nothing to look for", expected: "a text, ~regex or a field")
+            throw FilterError(column: column, problem: "nothing to search for", expected: "text, ~regex or a field")
         }
         if first.is("~") {
             return FilterTerm(isInverse: isInverse, test: .matches(try pattern(rest.dropFirst(), first)))
         }
         guard let sign = rest.firstIndex(where: { $0.is("=") || $0.is("<") || $0.is(">") }) else {
-            return FilterTerm(isInverse: isInverse, test: .contains(string(rest)))
+            guard rest.contains(where: { $0.is("*") }) else {
+                return FilterTerm(isInverse: isInverse, test: .contains(string(rest)))
+            }
+            return FilterTerm(isInverse: isInverse, test: .matches(try wildcards(rest, first)))
         }
         return FilterTerm(isInverse: isInverse, test: try comparison(rest, sign))
+    }
+
+    /// The expression for a text in which `*` stands for any characters.
+    private func wildcards(_ letters: Word, _ first: Letter) throws(FilterError) -> Pattern {
+        let parts = letters.split { $0.is("*") }.map { part in
+            string(part).unicodeScalars.map {
+                $0.isASCII && !$0.properties.isAlphabetic && $0.properties.numericType == nil ? "\\\($0)" : "\($0)"
+            }.joined()
+        }
+        do throws(Pattern.Invalid) {
+            return try Pattern(parts.joined(separator: ".*"), [.ignoresCase, .unicode])
+        } catch {
+            throw FilterError(column: first.column, problem: error.problem, expected: "shorter text")
+        }
     }
 
     private func pattern(_ letters: Word, _ tilde: Letter) throws(FilterError) -> Pattern {
         let end = (letters.last?.column ?? tilde.column) + 1
         let expected = "a regular expression"
-        if letters.isEmpty { throw FilterError(column: end, problem: "nothing to look for", expected: expected) }
+        if letters.isEmpty { throw FilterError(column: end, problem: "nothing to search for", expected: expected) }
         do throws(Pattern.Invalid) {
             return try Pattern(string(letters), [.ignoresCase, .unicode])
         } catch {
@@ -109,13 +126,13 @@ struct FilterParser {
         guard !name.isEmpty else {
             throw FilterError(
                 column: start, problem: "no field before '\(written)'",
-                expected: "one of \(fieldNames), or quotes around a text with '\(written)'")
+                expected: "one of \(fieldNames), or quotes around text containing '\(written)'")
         }
         guard let place = fields.firstIndex(where: { $0.names.contains(name.lowercased()) }) else {
             let known = Spelling.nearest(to: name, among: fields.flatMap(\.names)) ?? "one of \(fieldNames)"
             throw FilterError(
                 column: start, problem: "there is no field '\(name)'",
-                expected: "\(known), or quotes around a text with '\(written)'")
+                expected: "\(known), or quotes around text containing '\(written)'")
         }
         let kind = fields[place].kind
         // Every operator found above is a `FilterComparison`, so this fails only if the field has no order.
@@ -123,7 +140,7 @@ struct FilterParser {
             !comparison.isOrder || kind == .number || kind == .bytes
         else {
             throw FilterError(
-                column: word[operatorStart].column, problem: "'\(name)' is not a number and has no '\(written)'",
+                column: word[operatorStart].column, problem: "'\(name)' is not a number and cannot use '\(written)'",
                 expected: "= or !=")
         }
         let letters = word[operatorEnd...]

@@ -11,7 +11,7 @@ package enum FilterKind: Hashable, Sendable {
     /// What may follow the operator.
     var expected: String {
         switch self {
-        case .text: "a text"
+        case .text: "text"
         case .number: "a number such as 1000, 10k or 2M"
         case .bytes: "a size such as 4096, 64k or 2G"
         case .flag: "yes or no"

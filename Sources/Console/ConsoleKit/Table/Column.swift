@@ -29,7 +29,10 @@ package struct Column<Item>: Sendable {
     /// The title without abbreviations.
     package var wholeTitle: String { ColumnWords.whole[title] ?? title }
     /// Whether its cells are texts, whose length is not known beforehand.
-    var holdsText: Bool { kind == .text && !layout.isChart }
+    var holdsText: Bool { kind == .text && !layout.isChart || layout.hidesIfEmpty }
+
+    /// Whether it stands before the name. The user cannot hide or move it.
+    package var leads: Bool { layout.leads }
     package var isShown: Bool { layout.width > 0 }
     package var isName: Bool { layout.isName }
     package var alignsRight: Bool { layout.alignsRight }
@@ -65,6 +68,11 @@ struct ColumnLayout {
     var isChart = false
     /// Whether the cells have words besides their letters.
     var isSpelled = false
+    /// Whether the column stands before the name, and whether it is left out while no row has a text in it.
+    var leads = false
+    var hidesIfEmpty = false
+    /// Whether the other columns give way before a name is cut.
+    var keepsWhole = false
 
     func width(in table: Int) -> Int { wider.last { $0.table <= table }?.width ?? width }
 }
@@ -181,6 +189,15 @@ extension Column {
     /// Narrower tables leave the column out.
     package func from(_ tableWidth: Int) -> Self { with { $0.layout.minTableWidth = tableWidth } }
 
+    /// The column stands before the name.
+    package var leading: Self { with { $0.layout.leads = true } }
+
+    /// The column is left out while all its cells are empty.
+    package var hiddenIfEmpty: Self { with { $0.layout.hidesIfEmpty = true } }
+
+    /// The other columns give way before a name is cut.
+    package var keptWhole: Self { with { $0.layout.keepsWhole = true } }
+
     package func titled(_ title: String) -> Self { with { $0.title = title } }
 
     package func aligned(right: Bool) -> Self { with { $0.layout.alignsRight = right } }
@@ -193,8 +210,8 @@ extension Column {
         with { $0.text = { text($0, $1) ?? Figures.notProvided } }
     }
 
-    /// Sparklines in place of the cells, which share a scale. `values` gives so many values, the oldest first.
-    package func sparklines(_ values: @escaping @Sendable (Item, _ count: Int) -> [Double?]) -> Self {
+    /// Trends in place of the cells. `values` gives so many values, the oldest first.
+    package func trends(_ values: @escaping @Sendable (Item, _ count: Int) -> [Double?]) -> Self {
         with { ($0.layout.isChart, $0.series) = (true, values) }
     }
 
@@ -217,18 +234,6 @@ extension Column {
 
     /// Dims the cell if its number is 0 or not provided.
     package var dimmedIfZero: Self { styled(.dim) { [value] in value?($0) ?? .number(0) == .number(0) } }
-
-    /// Puts a text before the value and before the cell.
-    package func prefixed(_ prefix: @escaping Read<String>) -> Self {
-        Self(
-            title: title, meaning: meaning, layout: layout, kind: kind,
-            value: { [value] item in
-                let plain = value?(item)
-                return if case .text(let text)? = plain { .text(prefix(item) + text) } else { plain }
-            },
-            text: { [text] in prefix($0) + text($0, $1) }, role: role, field: field, isSearched: isSearched,
-            series: series)
-    }
 
     /// The same column for a type that contains an item.
     package func reading<Outer>(_ item: @escaping @Sendable (Outer) -> Item) -> Column<Outer> {

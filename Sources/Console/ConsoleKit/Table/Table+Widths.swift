@@ -6,6 +6,8 @@ extension Table {
     private static var standardWidth: Int { 80 }
     /// A text does not push other columns out for more than this width.
     private static var maxTextWidth: Int { 32 }
+    /// Nor does the name of a queue for more than this.
+    private static var maxNameWidth: Int { 64 }
     /// A column of states is no wider. It keeps its blanks, so that the table stands still when a state changes.
     private static var stateWidth: Int { 8 }
     private static var maxChartWidth: Int { 24 }
@@ -64,15 +66,21 @@ extension Table {
         let (order, narrow) = (order, min(width, Self.standardWidth))
         let isWide = width > Self.standardWidth
         let least = order.map { columns[$0].layout.width(in: narrow) }
-        let essential = places(least, width: narrow)
+        var essential = places(least, width: narrow)
         var widths = order.map { columns[$0].layout.width(in: width) }
         if let name = order.firstIndex(where: { columns[$0].isName }) {
-            let room = max(least[name] + spare(least, essential, width: narrow), isWide ? width / 2 - 20 : 0)
+            var room = max(least[name] + spare(least, essential, width: narrow), isWide ? width / 2 - 20 : 0)
+            if columns[order[name]].layout.keepsWhole {
+                let indispensable = order.indices.filter { $0 != name && columns[order[$0]].layout.priority == 0 }
+                room = max(room, min(Self.maxNameWidth, spare(widths, indispensable, width: width) - 1))
+            }
             widths[name] = max(least[name], min(longest(order[name]) ?? widths[name], room))
+            essential = places(widths, width: width).filter(essential.contains)
         }
         let wanted = order.indices.map { place -> Int in
             let (column, own) = (columns[order[place]], widths[place])
             if column.isName { return own }
+            if column.layout.leads { return max(own, min(longest(order[place]) ?? 0, width / 12)) }
             // A wide table keeps room for the mark of the sort order.
             let head =
                 isWide && column.wholeTitle != column.title

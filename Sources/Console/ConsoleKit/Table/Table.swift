@@ -22,7 +22,12 @@ package struct Table<Item> {
     }
 
     /// The indices of the columns, from the left.
-    var order: [Int] { chosen ?? Array(columns.indices) }
+    var order: [Int] {
+        let all =
+            columns.indices.filter { columns[$0].leads }
+            + (chosen ?? Array(columns.indices)).filter { !columns[$0].leads }
+        return all.filter { !columns[$0].layout.hidesIfEmpty || longest($0) ?? 0 > 0 }
+    }
 
     /// The width of the longest text in each column; 0 for figures, whose width is known. Makes every cell with a
     /// text, so measure once for new items, not for each frame.
@@ -46,6 +51,21 @@ package struct Table<Item> {
         return layout
     }
 
+    /// All items as lines of text under the heads, with every column and no cut. Pictures are left out, an empty cell is "-",
+    /// and columns are at least two spaces apart.
+    package func plainLines(_ items: [Item]) -> [String] {
+        let shown = order.map { columns[$0] }.filter { !$0.layout.isChart }
+        let cells = shown.map { column -> [String] in
+            let texts =
+                [column.wholeTitle] + items.map { column.text($0, 100_000).visible }.map { $0.isEmpty ? "-" : $0 }
+            let width = texts.widest { $0 }
+            return texts.map { column.alignsRight ? TextWidth.padLeft($0, width) : TextWidth.padRight($0, width) }
+        }
+        return (0...items.count).map { row in
+            String(cells.map { $0[row] }.joined(separator: "  ").reversed().drop { $0 == " " }.reversed())
+        }
+    }
+
     /// Draws the heads, and the first items that fit; it reads no others. `selected` counts from the first item, and
     /// `isOld` greys all cells.
     package func draw(
@@ -66,13 +86,12 @@ package struct Table<Item> {
         for place in places {
             let (column, width) = (columns[order[place.index]], place.width)
             let hasRoomForWords = column.layout.isSpelled && longest(order[place.index]).map { $0 <= width } == true
-            entries[place.index] = { [holdsText = column.holdsText] row in
-                let item = shown[row]
-                let (text, role) = (
-                    column.text(item, hasRoomForWords ? .max : width), isOld ? .stale : column.role(item)
-                )
-                return TableWidget.Entry(
-                    holdsText ? shorten(text, width) : text, style: role == .text ? nil : theme.style(role))
+            var texts = shown.map { column.text($0, hasRoomForWords ? .max : width) }
+            if column.holdsText { texts = texts.map { shorten($0, width) } }
+            if column.isName || column.layout.leads { texts = TextWidth.cutDistinct(texts, width) }
+            entries[place.index] = { row in
+                let role = isOld ? .stale : column.role(shown[row])
+                return TableWidget.Entry(texts[row], style: role == .text ? nil : theme.style(role))
             }
         }
         canvas.draw { frame in
@@ -82,27 +101,21 @@ package struct Table<Item> {
         }
         for place in places {
             let cells = Rect(column: area.column + place.column, row: area.row, columns: place.width, rows: area.rows)
-            drawSparklines(columns[order[place.index]], shown, in: cells, selected: selected, isOld: isOld, &canvas)
+            drawTrends(columns[order[place.index]], shown, in: cells, selected: selected, isOld: isOld, &canvas)
         }
     }
 
-    /// Draws the sparklines of a column on one scale, and the top of that scale in the head.
-    private func drawSparklines(
+    /// Draws the trends of a column, each on its own scale.
+    private func drawTrends(
         _ column: Column<Item>, _ items: [Item], in area: Rect, selected: Int?, isOld: Bool, _ canvas: inout Canvas
     ) {
-        guard let series = column.series, !items.isEmpty else { return }
-        let all = items.map { series($0, area.columns) }
-        let top = FilledChart.roundTop(of: all.flatMap { $0 })
-        let scale = "0–" + Figures.scale(top)
-        if TextWidth.of(column.title + " " + scale) <= area.columns {
-            canvas.put(scale, .dim, endingAt: area.endColumn, row: area.row)
-        }
-        // A reversed sparkline would show what is missing.
+        guard let series = column.series else { return }
+        // A reversed trend would be hard to read.
         let selected = canvas.style(.selection).attributes.contains(.reverse) ? nil : selected
-        for (row, values) in all.enumerated() {
-            canvas.putSparkline(
-                values, isOld ? .stale : column.role(items[row]), top: top, column: area.column,
-                row: area.row + 1 + row, width: area.columns, on: row == selected ? .selection : nil)
+        for (row, item) in items.enumerated() {
+            canvas.putTrend(
+                { series(item, $0) }, isOld ? .stale : column.role(item), in: area.below(1 + row).top(1),
+                on: row == selected ? .selection : nil)
         }
     }
 }

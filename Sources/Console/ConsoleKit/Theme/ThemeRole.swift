@@ -52,6 +52,9 @@ package enum ThemeRole: String, CaseIterable, Sendable {
     /// A label that tells no state, such as "demo" or "paused".
     case badge
 
+    /// Colours that tell the lines of one chart apart.
+    package static let series: [ThemeRole] = [.publish, .deliver, .depth, .ack, .text]
+
     /// The earlier role whose look this role gets if a theme file leaves it out; `nil` if a file must have the role.
     package var fallback: ThemeRole? {
         switch self {

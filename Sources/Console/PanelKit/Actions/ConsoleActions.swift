@@ -11,7 +11,7 @@ extension Action {
 
     package static let stopMove = Action(
         name: "stop", defaultKeys: ["S"], label: "stop",
-        description: "stop the running move of messages, the drill or the tail", scope: .everywhere,
+        description: "stop the running message move, drill or tail", scope: .everywhere,
         group: .change, footerRank: 4)
 
     package static let pause = Action(
@@ -36,7 +36,7 @@ extension Action {
 
     package static let export = Action(
         name: "export", defaultKeys: ["E", .control("s")], label: "export",
-        description: "write the rows that are listed to a CSV file", scope: .lists,
+        description: "write the listed rows to a CSV file", scope: .lists,
         group: .console)
 
     package static let refresh = Action(
@@ -56,7 +56,7 @@ extension Action {
 
     package static let actions = Action(
         name: "actions", defaultKeys: ["a", .function(9)], label: "actions",
-        description: "list the actions on the selection", scope: .everywhere,
+        description: "list the actions for the selection", scope: .everywhere,
         group: .console, needs: [Precondition { $0.targetObject == nil ? $0.panelType.noTarget : nil }], footerRank: 8)
 
     package static let command = Action(
@@ -66,7 +66,7 @@ extension Action {
 
     package static let nextTheme = Action(
         name: "theme", defaultKeys: ["T"], label: "theme",
-        description: "the next theme", scope: .everywhere,
+        description: "switch to the next theme", scope: .everywhere,
         group: .console)
 
     package static let redraw = Action(
@@ -76,12 +76,12 @@ extension Action {
 
     package static let suspend = Action(
         name: "suspend", defaultKeys: [.control("z")], label: "suspend",
-        description: "back to the shell; fg returns", scope: .everywhere,
+        description: "suspend to the shell; fg resumes", scope: .everywhere,
         group: .console)
 
     package static let help = Action(
         name: "help", defaultKeys: ["?", .function(1)], label: "help",
-        description: "the keys of this place; / searches all keys", scope: .everywhere,
+        description: "show the keys for this view; / searches all keys", scope: .everywhere,
         group: .console, footerRank: 0)
 
     package static let quit = Action(
@@ -98,11 +98,17 @@ extension Action {
 
     package static let savePast = Action(
         name: "save", defaultKeys: [.control("w")], label: "save past",
-        description: "write the recent past to a file for warren replay", scope: .everywhere, group: .console,
-        needs: [Precondition { $0.isReplay ? "this is a recording already" : nil }])
+        description: "save recent history to a file for warren replay", scope: .everywhere, group: .console,
+        needs: [Precondition { $0.isReplay ? "this is already a recording" : nil }])
 
     package static let undo = Action(
         name: "undo", defaultKeys: ["u"], label: "undo",
-        description: "bring back the last deleted queue, or a purge's copy",
+        description: "restore the last deleted queue or purged messages",
         group: .change, isDangerous: true)
+}
+
+extension Action {
+    package static let chartSpan = Action(
+        name: "span", defaultKeys: ["t"], label: "span",
+        description: "show 1 minute, 10 minutes or 1 hour in the charts", group: .view, footerRank: 6)
 }

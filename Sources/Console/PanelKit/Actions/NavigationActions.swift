@@ -55,12 +55,12 @@ extension Action {
 
     package static let columnsLeft = Action(
         name: "columns-left", defaultKeys: [.left, "h"], label: "left",
-        description: "columns to the left", scope: .lists,
+        description: "scroll the columns left", scope: .lists,
         group: .move)
 
     package static let columnsRight = Action(
         name: "columns-right", defaultKeys: [.right, "l"], label: "right",
-        description: "columns to the right", scope: .lists,
+        description: "scroll the columns right", scope: .lists,
         group: .move)
 
     package static let nextPane = Action(
@@ -75,12 +75,12 @@ extension Action {
 
     package static let filter = Action(
         name: "filter", defaultKeys: ["/", .function(4)], label: "filter",
-        description: "filter by a part of the name, !without, ~regex, or fields such as ready>1k", scope: .lists,
+        description: "filter by part of the name, !without, ~regex, or fields such as ready>1k", scope: .lists,
         group: .list, footerRank: 5)
 
     package static let problemsOnly = Action(
         name: "problems", defaultKeys: ["!"], label: "problems",
-        description: "only rows that need attention", scope: .lists,
+        description: "show only rows that need attention", scope: .lists,
         group: .list, footerRank: 8)
 
     package static let mark = Action(
@@ -95,7 +95,7 @@ extension Action {
 
     package static let markAll = Action(
         name: "mark-all", defaultKeys: ["*"], label: "mark all",
-        description: "mark every row that is listed",
+        description: "mark all listed rows",
         group: .list)
 
     package static let invertMarks = Action(

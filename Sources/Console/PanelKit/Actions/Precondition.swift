@@ -29,7 +29,7 @@ extension Precondition {
     package static func tag(_ tag: EndpointUser.Tag) -> Precondition {
         endpoint { endpoint, _ in
             guard let user = endpoint.user, !user.has(tag) else { return nil }
-            return "the user \(user.name) needs the tag \(tag.rawValue)"
+            return "the user \(user.name) requires the \(tag.rawValue) tag"
         }
     }
 }

@@ -42,6 +42,6 @@ package struct BrokerServices: Sendable {
     /// The endpoint as a type with an optional feature. Throws if it does not have the feature.
     package func endpoint<Feature>(as _: Feature.Type) throws(EndpointError) -> Feature {
         if let able = endpoint as? Feature { return able }
-        throw .notBegun("the change", reason: "the endpoint cannot do it")
+        throw .notBegun("the change", reason: "the endpoint does not support it")
     }
 }

@@ -63,9 +63,9 @@ package struct BulkDialog: Sendable {
     package func phrases(at now: Duration) -> [Phrase] {
         let read: [Phrase] =
             switch lookup {
-            case .pending: [("Reading what goes with them …", .text)]
+            case .pending: [("Checking for side effects …", .text)]
             case .known(let radius): radius.unexpected + radius.describe("").map { ($0, .text) }
-            case .failed(let error): [("What goes with them is not known: \(error.message)", .text)]
+            case .failed(let error): [("Could not check for side effects: \(error.message)", .text)]
             }
         return variant.words(Figures.age(age(at: now))).map { ($0, .text) } + read
     }

@@ -54,7 +54,7 @@ package struct LimitChanges: Hashable, Sendable {
             // LavinMQ keeps a limit in 32 bits.
             guard let value = Int32(field.text), value >= 0 else {
                 throw Form.Problem(
-                    field.key, "enter a whole number from 0 to \(Int(Int32.max).grouped), or nothing")
+                    field.key, "enter a whole number from 0 to \(Int(Int32.max).grouped), or leave it empty")
             }
             if Int(value) != old { changed.append(LimitInfo(owner: owner, name: name, value: Int(value))) }
         }
@@ -100,10 +100,10 @@ extension Form {
     /// Checks the name of a new user, vhost or parameter. Saving would silently replace one that exists.
     package static func check(newName name: String, field: FieldKey, of noun: String, taken: [String]) throws(Problem) {
         if name.isEmpty { throw Problem(field, "a \(noun) needs a name") }
-        if name.utf8.count > 255 { throw Problem(field, "\(name.utf8.count) bytes; a name has at most 255") }
+        if name.utf8.count > 255 { throw Problem(field, "\(name.utf8.count) bytes; the limit for a name is 255") }
         // An HTTP server takes these for folders of the path.
         if name == "." || name == ".." { throw Problem(field, "the management API cannot address this name") }
-        if taken.contains(name) { throw Problem(field, "this \(noun) exists; select it in the list to edit it") }
+        if taken.contains(name) { throw Problem(field, "this \(noun) already exists; select it to edit it") }
     }
 }
 

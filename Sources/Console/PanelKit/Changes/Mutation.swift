@@ -32,7 +32,7 @@ package struct Mutation: Sendable {
     /// What the console does when the change is sent.
     package var willStart: @Sendable (any PanelContext) -> [PanelEffect]
     /// Makes the change.
-    package let perform: Work
+    package var perform: Work
     /// How to find out later whether the change was made, if the broker does not answer; nil if no state shows that.
     package var evidence: Evidence?
     /// Whether ``perform`` only reads from the broker, so that a read-only or locked console allows it.

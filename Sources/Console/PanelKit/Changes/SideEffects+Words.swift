@@ -15,12 +15,12 @@ extension SideEffects {
         let parts: [[String]] = [
             Self.deleting(exclusiveQueues, "exclusive queue"),
             Self.deleting(autoDeleteQueues, "auto-delete queue"),
-            counts(dropped.mapValues(\.count)) { "A length limit drops \($0), the oldest of \($1)." },
+            counts(dropped.mapValues(\.count)) { "A length limit drops \($0) from the head of \($1)." },
             counts(overflows.filter(\.value.isDeadLettered).mapValues(\.count)) {
-                "A length limit dead-letters \($0), the oldest of \($1)."
+                "A length limit dead-letters \($0) from the head of \($1)."
             },
-            counts(refusedDeadLetters) { "Dead letters are refused by a full queue: \($0) for \($1)." },
-            counts(deadLetters) { "Dead letters arrive: \($0) in \($1)." },
+            counts(refusedDeadLetters) { "A full queue rejects dead letters: \($0) sent to \($1)." },
+            counts(deadLetters) { "Dead-letters \($0) to \($1)." },
             Self.deleting(exchanges.map(\.name), "auto-delete exchange"),
             warnings.sorted { $0.key < $1.key }.map { $0.key.sentence(about: Self.list($0.value.sorted())) },
             Self.deleting(bindings.map { "\($0.source) → \($0.destination)" }, "binding"),
@@ -47,23 +47,23 @@ extension SideEffects {
 extension SideEffects.Warning {
     fileprivate func sentence(about names: String) -> String {
         switch self {
-        case .unknownOwner: "May delete exclusive queues whose owner the broker does not name: \(names)."
-        case .unknownConsumers: "May delete auto-delete queues whose consumers the broker does not name: \(names)."
-        case .unknownCount: "A length limit may drop messages of queues that have no count yet: \(names)."
-        case .unknownPattern: "A limit may drop messages: the console cannot match the pattern of \(names)."
+        case .unknownOwner: "May delete exclusive queues whose owner the broker does not report: \(names)."
+        case .unknownConsumers: "May delete auto-delete queues whose consumers the broker does not report: \(names)."
+        case .unknownCount: "A length limit may drop messages from queues with no message count yet: \(names)."
+        case .unknownPattern: "A limit may drop messages: the console cannot evaluate the pattern of \(names)."
         case .unknownRoute: "Dead letters whose keys match no binding are dropped: \(names)."
         case .starved(let exchange):
             "\(names) gets no more messages from the consistent-hash exchange \(exchange), although its other binding "
                 + "stays listed. Remove that one too, then bind it again."
         case .partition(let superStream):
             "The super stream \(superStream) loses partitions: \(names). Its keys may go to other partitions, out of order."
-        case .deadLettersLost: "Queues lose their dead-letter exchange, and their dead letters with it: \(names)."
+        case .deadLettersLost: "These queues lose their dead-letter exchange, so dead letters are dropped: \(names)."
         case .alternateLost: "Exchanges lose their alternate exchange, and drop unroutable messages: \(names)."
         case .messagesExpire(let time): "Messages expire after \(Figures.age(.milliseconds(time))) in \(names)."
         case .queueExpires(let time):
             "Queues are deleted with their messages after \(Figures.age(.milliseconds(time))) without use: \(names)."
         case .retention: "Streams discard their oldest segments to meet the new retention: \(names)."
-        case .policyReplaced(let policy): "The settings of the policy \(policy) end for \(names)."
+        case .policyReplaced(let policy): "The policy \(policy) no longer applies to \(names)."
         }
     }
 }

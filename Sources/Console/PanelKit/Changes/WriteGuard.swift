@@ -22,5 +22,5 @@ package struct WriteGuard: Hashable, Sendable {
     }
 
     /// How the user opens the lock.
-    private var opening: String { ":unlock \(lock.name) opens it for \(Figures.age(Lock.openTime))" }
+    private var opening: String { ":unlock \(lock.name) unlocks it for \(Figures.age(Lock.openTime))" }
 }

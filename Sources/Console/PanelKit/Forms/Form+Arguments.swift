@@ -15,8 +15,8 @@ extension Form {
             guard !name.isEmpty, rest.dropFirst(name.count).first == "=" else {
                 throw Problem(field, "'\(rest.prefix { $0 != " " })' is not name=value")
             }
-            guard name.utf8.count <= 255 else { throw Problem(field, "a name has at most 255 bytes") }
-            guard arguments[name] == nil else { throw Problem(field, "\(name) is there twice") }
+            guard name.utf8.count <= 255 else { throw Problem(field, "a name is limited to 255 bytes") }
+            guard arguments[name] == nil else { throw Problem(field, "\(name) appears twice") }
             rest = rest.dropFirst(name.count + 1)
             let typed = String(firstValue(of: rest))
             rest = rest.dropFirst(typed.count).drop { $0 == " " }
@@ -78,6 +78,6 @@ extension Form.Field {
     /// A field for `name=value` pairs that completes the known names and their values.
     package static func arguments(_ key: FieldKey, _ values: [String: JSONValue] = [:], known: KnownSettings) -> Self {
         Self.text(key, Form.text(of: values)).completing(known.names)
-            .hint("name=value pairs with spaces between them")
+            .hint("name=value pairs, separated by spaces")
     }
 }

@@ -42,8 +42,8 @@ extension Form {
     /// Checks the name of a new object.
     package static func check(name: String, field: FieldKey, what: String) throws(Problem) {
         if name.isEmpty { throw Problem(field, "\(what) needs a name") }
-        if name.utf8.count > 255 { throw Problem(field, "\(name.utf8.count) bytes; a name has at most 255") }
-        if name.hasPrefix("amq.") { throw Problem(field, "names that begin with \"amq.\" belong to the broker") }
+        if name.utf8.count > 255 { throw Problem(field, "\(name.utf8.count) bytes; the limit for a name is 255") }
+        if name.hasPrefix("amq.") { throw Problem(field, "names that begin with \"amq.\" are reserved") }
     }
 
     /// Checks a regular expression that the broker will apply to names.
@@ -58,7 +58,7 @@ extension Form {
 
     /// Checks a routing key.
     package static func check(key: String, field: FieldKey) throws(Problem) {
-        if key.utf8.count > 255 { throw Problem(field, "\(key.utf8.count) bytes; a key has at most 255") }
+        if key.utf8.count > 255 { throw Problem(field, "\(key.utf8.count) bytes; the limit for a key is 255") }
     }
 }
 

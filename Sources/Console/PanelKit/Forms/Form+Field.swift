@@ -47,7 +47,7 @@ extension Form {
             var field = Field(key, .text(TextField(maximumLength: maxText, takesLines: true)))
             field.earlier = earlier
             return field.hint(
-                "^n begins a new line; a paste keeps its lines." + (earlier.isEmpty ? "" : " ^p takes an earlier one."))
+                "^n starts a new line; pasted lines are kept." + (earlier.isEmpty ? "" : " ^p recalls an earlier one."))
         }
 
         package var takesLines: Bool { if case .text(let field) = value { field.takesLines } else { false } }

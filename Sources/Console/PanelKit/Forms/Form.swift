@@ -22,8 +22,9 @@ package struct Form: Sendable {
     package private(set) var usesAMQP = false
     /// Whether the form is about the broker on the screen, and not about another one.
     package var changesBroker = true
-    /// What the change is about, as a sentence above the fields.
-    package private(set) var summary: String?
+    /// What the change is about, as sentences above the fields.
+    package var summary: [String] { summarize(fields) }
+    private var summarize: @Sendable ([Field]) -> [String] = { _ in [] }
     package private(set) var openedAt: Duration
     /// The focused field. After the last field follow the Cancel button and then the button that sends.
     package private(set) var focus = 0
@@ -51,9 +52,12 @@ package struct Form: Sendable {
     }
 
     /// The same form with a ``summary``.
-    package func about(_ summary: String) -> Self {
+    package func about(_ summary: String) -> Self { about { _ in [summary] } }
+
+    /// The same form with a summary that follows its fields.
+    package func about(_ summarize: @escaping @Sendable ([Field]) -> [String]) -> Self {
         var form = self
-        form.summary = summary
+        form.summarize = summarize
         return form
     }
 

@@ -26,14 +26,14 @@ package struct KnownSettings: Sendable {
         package func refusal(of value: JSONValue) -> String? {
             switch (self, value) {
             case (.number(let least, _), .integer(let number)): number < least ? "less than \(least)" : nil
-            case (.number(_, let unit), _): "no whole number" + (unit.map { " of \($0)" } ?? "")
+            case (.number(_, let unit), _): "not a whole number" + (unit.map { " of \($0)" } ?? "")
             case (.flag, .bool), (.text, .string), (.exchange, .string): nil
             case (.flag, _): "neither true nor false"
             case (.oneOf(let words), .string(let word)) where words.contains(word): nil
-            case (.oneOf(let words), _): "none of \(words.joined(separator: ", "))"
+            case (.oneOf(let words), _): "not one of \(words.joined(separator: ", "))"
             case (.age, .string(let age)) where UInt(age.dropLast()) != nil && "YMDhms".contains(age.suffix(1)): nil
-            case (.age, _): "no age such as 7D or 12h"
-            case (.text, _), (.exchange, _): "no text"
+            case (.age, _): "not an age such as 7D or 12h"
+            case (.text, _), (.exchange, _): "not a string"
             }
         }
     }

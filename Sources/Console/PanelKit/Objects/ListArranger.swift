@@ -88,7 +88,7 @@ package struct LocalArranger: ListArranger {
         let list = state.list
         var parts = [(list.panel.count(list.rows.count, of: scope.total), ThemeRole.title)]
         if !scope.isWhole {
-            parts.append(("sort and filter cover only the \(scope.loaded.grouped) loaded", .warning))
+            parts.append(("sort and filter cover only the \(scope.loaded.grouped) loaded rows", .warning))
         }
         if !list.filter.isEmpty { parts.append(("filter \(list.filter)", .badge)) }
         return parts

@@ -63,7 +63,8 @@ package final class Listing: Sendable {
         rows: @escaping @Sendable ([Item], any PanelContext) -> [Row<Shown>]
     ) {
         (self.firstOrder, self.drawTable) = (firstOrder, drawTable)
-        let columns = columns.map(\.erased)
+        let hasVhosts = columns.contains { $0.field?.name == "vhost" && !$0.isShown }
+        let columns = columns.map(\.erased) + (hasVhosts ? [.vhost] : [])
         self.columns = columns.filter(\.isShown)
         self.arranger = arranger
         sortKeys = arranger.sortKeys(self.columns)

@@ -29,16 +29,16 @@ extension MonitorState {
         let things = panel.plural
         if areStatisticsOff, panel.hides == .otherUsers {
             let count = panel == .connections ? overview.value?.objectTotals.connections : nil
-            let total = count.map { " It counts \($0.grouped) in all." } ?? ""
-            if count != 0 { return "The broker lists no \(things): its statistics are off.\(total)" }
+            let total = count.map { " It reports \($0.grouped) in total." } ?? ""
+            if count != 0 { return "The broker lists no \(things): its statistics are disabled.\(total)" }
         }
         if let owner = ownerOfTotals {
             if panel.hides == .otherUsers {
-                return "User \(owner) has no \(things). The tag 'monitoring' shows those of all users."
+                return "User \(owner) has no \(things). The 'monitoring' tag is required to see others."
             }
             if vhosts.value?.isEmpty == false { return "There are no \(things) in the vhosts of user \(owner)." }
         }
-        if let hidden = hidden(from: panel) { return "No \(things) that this user may see: \(hidden)." }
+        if let hidden = hidden(from: panel) { return "No \(things) are visible to this user: \(hidden)." }
         // The user's permissions are known only once the vhosts have arrived.
         if capabilities?.user != nil, vhosts.sampledAt == nil, vhosts.error == nil { return "Loading …" }
         return "There are no \(things)."

@@ -13,7 +13,7 @@ package enum ObjectDetailView {
         }
         var charts = state.charts(of: ref)
         var area = whole.top(boxHeight(detail, hasCharts: !charts.isEmpty, canvas.size))
-        if charts.isEmpty || (state.isTall && whole.rows - area.rows > TimeChart.maxRows(of: charts)) {
+        if charts.isEmpty || (state.isTall && whole.rows - area.rows > (charts.isEmpty ? 0 : TimeChart.maxRows)) {
             area = RelatedObjects.fill(whole, under: neededRows(detail, in: whole.size), state, &canvas) {
                 state.relatedObjects(of: ref).with(charts)
             }

@@ -11,8 +11,6 @@ package struct ObjectList: Sendable {
     package private(set) var rows: [ObjectRow] = []
     /// The totals of the rows, as text. Like the next figure, they are made only while the panel is open.
     package private(set) var totals = ""
-    /// Whether the rows are of more than one vhost.
-    private(set) var hasSeveralVhosts = false
     /// The width of the longest text in each column.
     package private(set) var longestCells: [Int] = []
     /// The error in the filter, or in the one that is being typed.
@@ -79,6 +77,9 @@ package struct ObjectList: Sendable {
         } else {
             (rows, filterError) = listing.passing(loaded, preview ?? filter)
             listing.arranger.arrange(&rows, &order, listing, state.monitor)
+            if order ?? listing.firstOrder == listing.firstOrder, rows.contains(where: \.comesLast) {
+                rows = rows.filter { !$0.comesLast } + rows.filter(\.comesLast)
+            }
             // Urgent rows come first, in every sort order.
             if problemsOnly {
                 let urgent = rows.filter(\.isUrgent).sorted { $0.role == .critical && $1.role != .critical }
@@ -88,9 +89,7 @@ package struct ObjectList: Sendable {
             // user does not see.
             if !marks.isEmpty { marks.formIntersection(rows.map(\.ref)) }
         }
-        hasSeveralVhosts = rows.contains { $0.ref.id.vhost !== rows[0].ref.id.vhost }
-        // A page of queues names the vhosts only if it has several.
-        if listing.arranger.sendsFilter { for place in rows.indices { rows[place].showsVhost = hasSeveralVhosts } }
+
         if panel == state.panel {
             (totals, longestCells) = (listing.totals(rows), Table.longestCells(of: rows, in: listing.columns))
         }

@@ -30,7 +30,7 @@ package enum ObjectListView {
         if let error = filterError(list.filter, state) { parts = [("not filtered: \(error)", .critical)] }
         if list.window.keepsRowInPlace { parts.append(("row kept in place", .dim)) }
         if !list.marks.isEmpty { parts.append(("\(list.marks.count) marked", .badge)) }
-        if list.problemsOnly { parts.append((scope.isWhole ? "only problems" : "only problems of this page", .badge)) }
+        if list.problemsOnly { parts.append((scope.isWhole ? "only problems" : "only problems on this page", .badge)) }
         if !list.rows.isEmpty, let hidden = state.monitor.hidden(from: list.panel) { parts.append((hidden, .warning)) }
         // A part that the upper border would cut stands in the lower one.
         var room = box.columns - 4
@@ -106,7 +106,7 @@ package enum ObjectListView {
                 return "No \(state.panel.noun ?? "") matches."
             }
             return "No loaded \(state.panel.noun ?? "") matches."
-                + (listing.arranger.sendsFilter ? " Enter asks the broker." : "")
+                + (listing.arranger.sendsFilter ? " Press Enter to search the broker." : "")
         }
         let text = state.monitor.emptyText(state.panel)
         if let hint = listing.emptyHint { return "\(text) \(hint)" }

@@ -43,7 +43,7 @@ package struct Preview {
         let gap = sentence.isEmpty || detailRows == 0 ? 0 : 1
         let needed = 2 + sentence.count + gap + detailRows
         var charts = charts.filter(\.hasValues)
-        if state.isTall, rest.rows - max(minRows, needed) > TimeChart.maxRows(of: charts) {
+        if state.isTall, rest.rows - max(minRows, needed) > (charts.isEmpty ? 0 : TimeChart.maxRows) {
             rest = RelatedObjects.fill(rest, under: max(minRows, 3, needed), state, &canvas) {
                 state.relatedObjects(of: ref).with(charts)
             }

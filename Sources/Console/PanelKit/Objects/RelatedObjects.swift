@@ -1,5 +1,4 @@
-/// What a tall screen shows in the rows that a detail does not need: the object's charts, tables of related objects,
-/// and then the totals of the broker.
+/// What a tall screen shows in the rows that a detail does not need: the object's charts, and tables of related objects.
 package struct RelatedObjects {
     /// Objects in a box, with the columns of their own panel.
     package struct List {
@@ -56,48 +55,21 @@ package struct RelatedObjects {
         _ area: Rect, under needed: Int, _ state: any PanelContext, _ canvas: inout Canvas, _ make: () -> RelatedObjects
     ) -> Rect {
         guard state.isTall, area.rows - needed >= minRows else { return area }
-        let relatedObjects = make()
-        let filled = relatedObjects.charts.filter(\.hasValues)
-        // Charts without figures say so in few rows, as on a small screen.
-        let own = filled.isEmpty ? relatedObjects.charts : filled
-        let wanted = filled.isEmpty && !own.isEmpty ? TimeChart.minRows : TimeChart.maxRows(of: own)
-        var ownRows = min(area.rows - needed, wanted)
-        var (lists, spare): ([(list: List, rows: Int)], Int) = ([], area.rows - needed - ownRows)
-        for (place, list) in relatedObjects.lists.enumerated() {
+        let related = make()
+        let charts = related.charts.filter(\.hasValues)
+        let chartRows = charts.isEmpty ? 0 : min(area.rows - needed, TimeChart.maxRows + 1)
+        var rest = area.below(needed + chartRows)
+        TimeChart.draw(charts, state, in: area.below(needed).top(chartRows), &canvas)
+        for (place, list) in related.lists.enumerated() {
             // A long list leaves the later ones their share.
-            let later = relatedObjects.lists.dropFirst(place + 1)
-            let kept = later.reduce(0) { $0 + min($1.wantedRows, spare / (later.count + 1)) }
-            let rows = min(list.wantedRows, max(spare - kept, min(spare, minRows)))
+            let later = related.lists.dropFirst(place + 1)
+            let kept = later.reduce(0) { $0 + min($1.wantedRows, rest.rows / (later.count + 1)) }
+            let rows = min(list.wantedRows, max(rest.rows - kept, min(rest.rows, minRows)))
             guard rows >= min(list.wantedRows, minRows) else { break }
-            lists.append((list, rows))
-            spare -= rows
-        }
-        let totals = spare >= minRows ? TimeChart.totals(state.monitor).filter(\.hasValues) : []
-        if totals.isEmpty, !filled.isEmpty { (ownRows, spare) = (ownRows + spare, 0) }
-        let box = area.top(needed + (totals.isEmpty ? spare : 0))
-        var rest = area.below(box.rows)
-        TimeChart.draw(own, state, in: rest.top(ownRows), &canvas)
-        rest = rest.below(ownRows)
-        for (list, rows) in lists {
             list.draw(in: rest.top(rows), isOld: state.showsOldFigures, &canvas)
             rest = rest.below(rows)
         }
-        TimeChart.draw(totals, state, in: rest, &canvas)
-        return box
-    }
-}
-
-extension TimeChart {
-    fileprivate static func totals(_ monitor: MonitorState) -> [TimeChart] {
-        let points = monitor.history.overview
-        return [
-            TimeChart([
-                Series("All messages in", .publish, points, at: \.time, \.publish),
-                Series("All messages out", .deliver, points, at: \.time, \.deliver),
-            ]),
-            TimeChart([Series("All ready", .depth, points, at: \.time, \.ready, .count)]),
-            TimeChart([Series("All unacked", .unacked, points, at: \.time, \.unacknowledged, .count)]),
-        ]
+        return area.top(needed)
     }
 }
 

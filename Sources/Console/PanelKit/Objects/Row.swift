@@ -2,13 +2,15 @@
 package struct Row<Item: Sendable>: Sendable {
     package let ref: ObjectRef
     package var item: Item
-    /// Whether the vhost stands before the name.
+    /// Whether the column of the vhost has its name.
     package var showsVhost: Bool
     /// An explanation for the user; `role` tells how serious it is.
     package var words: String
     package var role: ThemeRole
     /// Whether the row comes first among the problems.
     package var isUrgent: Bool
+    /// Whether the row follows all others in the order that its list begins with.
+    package var comesLast = false
 
     package var isProblem: Bool { role == .warning || role == .critical }
 
@@ -25,7 +27,11 @@ package struct Row<Item: Sendable>: Sendable {
 package typealias ObjectRow = Row<any Sendable>
 
 extension Row {
-    var erased: ObjectRow { ObjectRow(ref, item, showsVhost: showsVhost, words: words, role: role, isUrgent: isUrgent) }
+    var erased: ObjectRow {
+        var row = ObjectRow(ref, item, showsVhost: showsVhost, words: words, role: role, isUrgent: isUrgent)
+        row.comesLast = comesLast
+        return row
+    }
 }
 
 extension Column where Item: Sendable {
@@ -35,8 +41,13 @@ extension Column where Item: Sendable {
             guard let item = row.item as? Item else { preconditionFailure("a listing makes both rows and columns") }
             return item
         }
-        return isName
-            ? column.prefixed { $0.showsVhost && !$0.ref.id.vhost.isEmpty ? $0.ref.id.vhost + " " : "" }
-                .styled { $0.isProblem ? $0.role : nil } : column
+        return isName ? column.styled { $0.isProblem ? $0.role : nil } : column
     }
+}
+
+extension Column<ObjectRow> {
+    /// The column before the name, in a list of objects that belong to a vhost.
+    static let vhost = text("VHOST", 6, 0, "the virtual host, if several are listed") {
+        $0.showsVhost ? $0.ref.id.vhost : ""
+    }.leading.hiddenIfEmpty.styled(.dim).searched
 }

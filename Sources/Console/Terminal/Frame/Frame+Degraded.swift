@@ -17,8 +17,9 @@ extension Frame {
 enum Degradation {
     static func block(_ scalar: Unicode.Scalar) -> Unicode.Scalar {
         switch scalar.value {
+        // The upper half of a braille pattern has the dots 1, 2, 4 and 5.
         case 0x2800: " "
-        case 0x2801...0x28FF: "*"
+        case 0x2801...0x28FF: scalar.value & 0x1B == 0 ? "▄" : scalar.value & 0xE4 == 0 ? "▀" : "█"
         default: scalar
         }
     }
@@ -28,7 +29,7 @@ enum Degradation {
         if let known = signs[scalar] { return known }
         switch scalar.value {
         case 0x2800: return " "
-        case 0x2801...0x28FF: return "*"
+        case 0x2801...0x28FF: return scalar.value & 0x1B == 0 ? "_" : scalar.value & 0xE4 == 0 ? "-" : "|"
         case 0x2500...0x257F: return "+"
         case 0x2580...0x259F: return "#"
         default: return "?"

@@ -17,9 +17,9 @@ extension ScreenError: CustomStringConvertible {
     public var description: String {
         switch self {
         case .notATerminal(let stream): "\(stream) is not a terminal"
-        case .missingTerm: "TERM is not set: set it to your terminal's kind, for instance TERM=xterm-256color"
+        case .missingTerm: "TERM is not set: set it to your terminal type, for instance TERM=xterm-256color"
         case .unknownTerm(let name):
-            "no terminal description is installed, neither for TERM=\(name) nor for xterm: install ncurses-base"
+            "no terminal description is installed for TERM=\(name) or for xterm: install ncurses-base"
         case .tooSimple(let name): "TERM=\(name) cannot move its cursor, so there is nothing to draw a screen on"
         case .system(let call, let code): "\(call) failed with error \(code)"
         }

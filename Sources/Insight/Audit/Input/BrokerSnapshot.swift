@@ -79,7 +79,7 @@ package struct BrokerSnapshot: Sendable {
             } ?? []
         if let user = broker.user, !user.has(.monitoring) {
             gaps.append(
-                "Only the clients and vhosts of \(user.name) were checked. The tag monitoring shows the others.")
+                "Only the clients and vhosts of \(user.name) were checked. The rest require the monitoring tag.")
         }
         // This is the most expensive list, and only durable classic queues need it.
         let candidates = queues.indices.filter {

@@ -34,10 +34,10 @@ package enum Change: Hashable, Sendable {
                 "\(key)=\(value == "" ? "\"\"" : "\(value)")"
             }
             let refuses = policy.definition["overflow"] == "reject-publish"
-            return "Sets the policy \(policy.name), above all others: \(settings.joined(separator: " "))."
+            return "Sets the policy \(policy.name) with the highest priority: \(settings.joined(separator: " "))."
                 + (refuses
                     ? " At a length limit the queue refuses messages; publishers without confirms lose them." : "")
-                + (old.map { " Later changes of the policy \($0) no longer apply here." } ?? "")
+                + (old.map { " Later changes to the policy \($0) no longer apply here." } ?? "")
         case .addMember(let id, let node): return "Adds a member of \(id.name) on \(node)."
         case .synchronise(let id): return "Copies \(id.name) to its mirrors. The queue is blocked meanwhile."
         case .spreadLeaders: return "Spreads the leaders over the nodes."
@@ -58,14 +58,14 @@ package enum Change: Hashable, Sendable {
         guard case .setPolicy(let policy, _, let seen) = self,
             Set(try await endpoint.policies(vhost: policy.vhost)) != Set(seen)
         else { return }
-        throw .notBegun("the change", reason: "policies have changed since the audit; refresh it")
+        throw .notBegun("the change", reason: "policies have changed since the audit; run it again")
     }
 
     /// Sends the request.
     package func send(to endpoint: any Inspecting & Administering) async throws(EndpointError) {
         func able<Feature>(_: Feature.Type) throws(EndpointError) -> Feature {
             guard let able = endpoint as? Feature else {
-                throw .notBegun("the change", reason: "the endpoint cannot do it")
+                throw .notBegun("the change", reason: "the endpoint does not support it")
             }
             return able
         }

@@ -38,10 +38,10 @@ package enum Grade: String, CaseIterable, Sendable, Codable {
     /// What it stands for.
     package var meaning: String {
         switch self {
-        case .a: "no finding"
+        case .a: "no findings"
         case .b: "only notes"
-        case .c: "warnings of one rule"
-        case .d: "warnings of several rules"
+        case .c: "warnings from one rule"
+        case .d: "warnings from several rules"
         case .f: "a critical finding"
         }
     }

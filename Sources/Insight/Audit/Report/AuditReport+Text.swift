@@ -8,7 +8,7 @@ extension AuditReport {
     }
 
     private var verdict: String {
-        grade.map { "Grade \($0.rawValue): \(counts)." } ?? "No grade, because a part was left out: \(counts)."
+        grade.map { "Grade \($0.rawValue): \(counts)." } ?? "No grade, because the audit is incomplete: \(counts)."
     }
 
     /// Makes the name of an object, with its vhost if there are several.
@@ -42,7 +42,7 @@ extension AuditReport {
         var lines = ["# Audit of \(Self.escaped(headline))", "", "**\(verdict)**"]
         if !remarks.isEmpty { lines += [""] + remarks.map { "- \(Self.escaped($0))" } }
         if !findings.isEmpty {
-            lines += ["", "## Findings", "", row("Severity", "Rule", "Of", "Path", "What is lost", "Change", "Drill")]
+            lines += ["", "## Findings", "", row("Severity", "Rule", "Object", "Path", "At risk", "Change", "Drill")]
             lines.append("| --- | --- | --- | --- | --- | --- | --- |")
             lines += findings.map {
                 row(

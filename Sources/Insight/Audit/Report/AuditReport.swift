@@ -48,11 +48,11 @@ package struct AuditReport: Sendable {
         for finding in findings { for queue in finding.queues { byQueue[queue]?.append(finding) } }
         grades = byQueue.mapValues(Grade.init)
         if !survey.isLive {
-            remarks.append("A file has no clients, messages and nodes, and lacks what clients declare themselves.")
+            remarks.append("A file does not include clients, messages, nodes or objects that clients declare.")
         } else if survey.broker.product == .lavinMQ {
-            remarks.append("Transient messages and the followers of a LavinMQ were not checked: it does not list them.")
+            remarks.append("Transient messages and followers were not checked: LavinMQ does not report them.")
         } else if survey.nodes.count == 1 {
-            remarks.append("The broker has one node: the loss of its disk loses every message.")
+            remarks.append("The broker has one node: if its disk fails, all messages are lost.")
         }
         self.remarks = remarks + unused.map { "Line \($0) of the ignore file matches no finding." }
     }

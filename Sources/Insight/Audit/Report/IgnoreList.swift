@@ -35,7 +35,7 @@ package struct IgnoreList: Sendable {
             guard let first = words.popFirst(), !first.hasPrefix("#") else { continue }
             let rules = Set(Rule.allCases.filter { Glob(first).matches($0.rawValue) })
             guard !rules.isEmpty else {
-                throw Problem(description: "line \(line): there is no rule '\(first)'; --list-rules names them")
+                throw Problem(description: "line \(line): there is no rule '\(first)'; see --list-rules")
             }
             let split = words.dropLast().lastIndex(of: "in")
             let (name, vhost) = (words[..<(split ?? words.endIndex)], split.map { words[($0 + 1)...] } ?? [])

@@ -25,8 +25,8 @@ extension Auditor {
                     finding(
                         .noConfirms, .warning, to: Path.Step(.end, "the broker", via: "no confirms"),
                         loss:
-                            "It has published \(unconfirmed.counting("message")) without confirms: those under way are "
-                            + "lost unnoticed when a connection or a node fails.",
+                            "It has published \(unconfirmed.counting("message")) without confirms: those in flight are "
+                            + "silently lost when a connection or a node fails.",
                         remedy: "Turn on publisher confirms in the client, and send unconfirmed messages again."))
             }
             let dropped = sum(channels, \.dropUnroutable)
@@ -37,7 +37,7 @@ extension Auditor {
                         .unroutableDropped, doubt == nil ? .critical : .warning,
                         to: Path.Step(.end, "no queue", isWeak: true),
                         loss: "\(dropped.grouped) of its messages matched no binding and were dropped"
-                            + (doubt.map { ", unless they were \($0), which RabbitMQ counts too." } ?? "."),
+                            + (doubt.map { ", unless they were \($0), which RabbitMQ also counts as dropped." } ?? "."),
                         remedy: "Publish with mandatory and handle the returns, or add an alternate exchange."))
             }
             return found

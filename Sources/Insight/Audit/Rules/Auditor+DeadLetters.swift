@@ -31,7 +31,7 @@ extension Auditor {
     private func letters(of queue: QueueFacts) -> String {
         let kinds = ["Rejected", queue.messageTTL.map { _ in "expired" }, queue.dropsHead ? "surplus" : nil]
             .compactMap { $0 }
-        return (kinds.count == 3 ? "Rejected, expired and surplus" : kinds.joined(separator: " and ")) + " messages"
+        return (kinds.count == 3 ? "Rejected, expired and overflowing" : kinds.joined(separator: " and ")) + " messages"
     }
 
     /// What happens to dead letters that reach no queue, and how bad that is. A file may lack what clients declare.
@@ -103,7 +103,7 @@ extension Auditor {
             .deadLetterCycle, isByLimit && !start.has("delivery-limit") ? .note : .warning, start, behind: steps,
             loss: "A message that \(cause) would come back to this queue without a rejection, so the broker "
                 + (isHeld ? "never delivers it again." : "drops it."),
-            remedy: "Let such messages end in a queue without a dead-letter exchange.")
+            remedy: "Route such messages to a queue without a dead-letter exchange.")
     }
 
     /// A finding if every queue of the route can lose messages in a way that the source cannot.
@@ -127,12 +127,12 @@ extension Auditor {
             .deadLetterUnsafe, .warning, queue,
             behind: [step(to: exchange), Path.Step(.queue, target.name, via: route.key ?? "", isWeak: true)],
             loss: "\(letters(of: queue)) go to \(target.name), and are lost when that queue \(reason).",
-            remedy: "Make \(target.name) as safe as this queue, and without a length limit.")
+            remedy: "Make \(target.name) as safe as this queue, with no length limit.")
     }
 
     /// When a queue with a finding loses the dead letters that it holds.
     private static let weaknesses: [Rule: String] = [
-        .transientQueue: "ends with its node", .autoDeleteQueue: "loses its last consumer", .dropHead: "is full",
+        .transientQueue: "is lost in a restart", .autoDeleteQueue: "loses its last consumer", .dropHead: "is full",
         .singleCopy: "loses its only node", .oneMember: "loses its only node", .queueExpiry: "expires unused",
     ]
 

@@ -89,7 +89,7 @@ extension Auditor {
                 ? "This broker keeps the transient exchange, but on RabbitMQ 3 a restart removes it with its bindings."
                 : "A restart of the broker removes the exchange with its bindings: messages are dropped until the "
                     + "queues are bound again.",
-            remedy: "Declare the exchange anew as durable.",
+            remedy: "Recreate the exchange as durable.",
             queues: Set(bound.map { QueueID(vhost: $0.vhost, name: $0.destination) }).sorted())
     }
 }

@@ -12,7 +12,7 @@ extension Auditor {
                     loss: queue.isTemporary
                         ? "The queue is temporary: its messages are lost when its consumers leave or its node restarts."
                         : "The queue is not durable: all its messages are lost when its node restarts.",
-                    remedy: "Declare it anew as durable\(queue.isTemporary ? " or exclusive" : ""). RabbitMQ 4 is "
+                    remedy: "Recreate it as durable\(queue.isTemporary ? " or exclusive" : ""). RabbitMQ 4 is "
                         + "removing transient queues that are not exclusive.")
             ]
         }
@@ -36,7 +36,7 @@ extension Auditor {
                 finding(
                     .autoDeleteQueue, .warning, queue,
                     loss: "The queue is durable, but deleted with all its messages when its last consumer leaves.",
-                    remedy: "Declare it anew without auto-delete."))
+                    remedy: "Recreate it without auto-delete."))
         }
         // The MQTT plugin sets the expiry: it is the end of the client's session.
         if let expires = queue.expires, queue.info.mqttClient == nil {
@@ -106,7 +106,7 @@ extension Auditor {
         let canLift = survey.broker.product == .warren || survey.broker.isRabbitMQ4
         return finding(
             .deliveryLimit, isDefault ? .note : .warning, queue, loss: "A dead letter \(end)",
-            remedy: canLift ? "Set its delivery limit to -1, which is none." : "Remove its delivery limit.",
+            remedy: canLift ? "Set its delivery limit to -1 (unlimited)." : "Remove its delivery limit.",
             changes: canLift && !queue.declares("delivery-limit") ? setting(["delivery-limit": -1], of: queue) : [])
     }
 

@@ -43,7 +43,7 @@ extension Auditor {
             guard nodes.count != 1 else { return nil }
             return finding(
                 .oneMember, .warning, queue,
-                loss: "Its only member is on \(members.first ?? "one node"): all its messages are lost with that disk.",
+                loss: "Its only member is on \(members.first ?? "one node"): its messages are lost if that disk fails.",
                 remedy: grow, changes: growing)
         }
         let online = count - missing.count
@@ -65,14 +65,14 @@ extension Auditor {
                     loss:
                         "Its messages are only on \(queue.info.node ?? "one node"): they are lost with that disk, and "
                         + "while that node is down it takes no new ones.",
-                    remedy: "Declare it anew as a quorum queue, and move its messages there."))
+                    remedy: "Recreate it as a quorum queue, and move its messages there."))
         }
         guard hasPolicy else { return found }
         found.append(
             finding(
                 .mirroredQueue, .note, queue,
-                loss: "After an upgrade to RabbitMQ 4 the queue has no mirrors: its messages are lost with one disk.",
-                remedy: "Declare it anew as a quorum queue before the upgrade."))
+                loss: "After an upgrade to RabbitMQ 4 the queue has no mirrors: one disk failure loses its messages.",
+                remedy: "Recreate it as a quorum queue before the upgrade."))
         // RabbitMQ 3, "Classic Queue Mirroring": unsynchronised mirrors. Warren has the safer default.
         let usual = survey.broker.product == .warren ? "when-synced" : "always"
         let promotesAny = queue.policy["ha-promote-on-failure"]?.stringValue ?? usual == "always"
@@ -113,7 +113,7 @@ extension Auditor {
                 rule: .leadersOnOneNode, severity: .note,
                 path: Path([Path.Step(.node, node, isWeak: true), Path.Step(.end, count, via: "leads")]),
                 subject: Finding.Subject(kind: .node, id: ObjectID(vhost: "", name: node)),
-                loss: "If \(node) fails, all \(count) pause at once; messages that are not confirmed then may be lost.",
+                loss: "If \(node) fails, all \(count) pause at once; unconfirmed messages may be lost.",
                 remedy: "Spread the leaders (rabbitmq-queues rebalance quorum).",
                 changes: survey.broker.spreadsLeaders ? [.spreadLeaders] : [])
         ]

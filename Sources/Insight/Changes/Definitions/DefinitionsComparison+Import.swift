@@ -6,7 +6,7 @@ extension DefinitionsComparison {
     package var loginWarning: String? {
         guard let login = broker.user?.name else { return nil }
         return differences.first { $0.isSent && $0.item.id == Definition.ID(.user, nil, login) }.map {
-            "The login in use, \(login), changes (\($0.details)) and may lose its access.".hidingPasswords
+            "The current user, \(login), will change (\($0.details)) and may lose access.".hidingPasswords
         }
     }
 

@@ -8,7 +8,7 @@ extension DefinitionsComparison {
         let heads = [
             "An import would add:", "An import would change (here → source):",
             "An import cannot change (here → source):",
-            "Only on this broker; an import leaves them:",
+            "Only on this broker; an import keeps them:",
         ]
         let groups = heads.enumerated().flatMap { rank, head in
             let lines = differences.filter { $0.verdict.label.rank == rank }.map { "  " + $0.line }

@@ -40,11 +40,11 @@ package struct DefinitionsComparison: Hashable, Sendable {
         let source = request.source.definitions
         if source.areOfOneVhost, source.vhostsOfItems.contains(where: { $0 != nil }) {
             throw .notBegun(
-                "the comparison", reason: "some items of \(request.source.name) name no vhost; add it to them")
+                "the comparison", reason: "some items in \(request.source.name) have no vhost; add one to each")
         }
         if source.areOfOneVhost, request.vhost == nil {
             throw .notBegun(
-                "the comparison", reason: "\(request.source.name) names no vhosts; choose the vhost to compare")
+                "the comparison", reason: "\(request.source.name) lists no vhosts; choose the vhost to compare")
         }
         (self.request, self.broker, present) = (request, broker, here.definitions.items())
         let unexported = (here.unexportedUsers + request.source.unexportedUsers).distinctNames
@@ -110,7 +110,7 @@ package struct DefinitionsComparison: Hashable, Sendable {
     private func obstacle(to difference: Difference, _ sent: [Definition.ID: Definition]) -> String? {
         let (item, id) = (difference.item, difference.item.id)
         if difference.isInBoth, id.kind == .queue || id.kind == .exchange {
-            return "an existing \(id.kind.noun) keeps its settings; delete it first"
+            return "an existing \(id.kind.noun) cannot be changed; delete it first"
         }
         if id.kind == .vhost || id.kind == .user, ["", ".", ".."].contains(item.title) {
             return "the management API cannot address this name"
@@ -134,20 +134,20 @@ package struct DefinitionsComparison: Hashable, Sendable {
     private func lack(of item: Definition) -> String? {
         let (name, value) = (item.id.names.first, item.fields["value"]?.stringValue ?? "")
         switch item.id.kind {
-        case .topicPermission where !broker.hasTopicPermissions: return "has no topic permissions"
-        case .userLimit where !broker.hasUserLimits: return "has no limits for users"
-        case .parameter where broker.product == .warren: return "has no component \(name ?? "")"
+        case .topicPermission where !broker.hasTopicPermissions: return "does not support topic permissions"
+        case .userLimit where !broker.hasUserLimits: return "does not support user limits"
+        case .parameter where broker.product == .warren: return "does not support the component \(name ?? "")"
         case .vhostSetting where name == Definition.defaultQueueType:
-            if !broker.hasDefaultQueueType { return "has no default queue type" }
-            return broker.queueTypes.contains(QueueType(rawValue: value)) ? nil : "has no \(value) queues"
+            if !broker.hasDefaultQueueType { return "does not support a default queue type" }
+            return broker.queueTypes.contains(QueueType(rawValue: value)) ? nil : "does not support \(value) queues"
         case .vhostSetting where name == Definition.description || name == Definition.tags:
             let exists = present[Definition.ID(.vhost, item.id.vhost)] != nil
             return exists && !broker.changesVhostDescriptions ? "cannot change this for an existing vhost" : nil
         case .policy where !broker.mirrorsQueues && broker.product == .rabbitMQ:
-            return item.fields.keys.contains { $0.hasPrefix("ha-") } ? "refuses policies that mirror queues" : nil
+            return item.fields.keys.contains { $0.hasPrefix("ha-") } ? "rejects queue mirroring policies" : nil
         case .queue where broker.product == .warren:
             let type = item.fields["type"]?.stringValue ?? ""
-            return broker.queueTypes.contains(QueueType(rawValue: type)) ? nil : "has no \(type) queues"
+            return broker.queueTypes.contains(QueueType(rawValue: type)) ? nil : "does not support \(type) queues"
         default: return nil
         }
     }
@@ -179,11 +179,11 @@ package struct DefinitionsComparison: Hashable, Sendable {
         var notes: [String] = []
         if !saltedUsers.isEmpty {
             notes.append(
-                "Hashes are salted, so passwords are not compared; an import keeps those of \(Figures.some(saltedUsers))."
+                "Hashes are salted, so passwords are not compared; an import keeps the passwords of \(Figures.some(saltedUsers))."
             )
         }
         if !unexportedUsers.isEmpty {
-            notes.append("Not compared, because Warren's option --user sets them: \(Figures.some(unexportedUsers)).")
+            notes.append("Not compared, because Warren's --user option sets them: \(Figures.some(unexportedUsers)).")
         }
         return notes
     }

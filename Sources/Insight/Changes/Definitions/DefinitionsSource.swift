@@ -121,7 +121,7 @@ package struct DefinitionsSource: Hashable, Sendable {
         encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
         let descriptor = open(Self.expanded(path), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else {
-            throw failure(errno == EEXIST ? "exists; choose another name" : "cannot be created: \(Self.lastError)")
+            throw failure(errno == EEXIST ? "already exists; use another name" : "cannot be created: \(Self.lastError)")
         }
         do {
             let file = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
@@ -186,13 +186,13 @@ extension DecodingError {
     fileprivate var withoutValues: String {
         func place(_ context: Context) -> String {
             let path = context.codingPath.map { $0.intValue.map(String.init) ?? $0.stringValue }
-            return path.isEmpty ? "the top" : path.joined(separator: ".")
+            return path.isEmpty ? "the top level" : path.joined(separator: ".")
         }
         return switch self {
         case .keyNotFound(let key, let context): "has no '\(key.stringValue)' at \(place(context))"
         case .dataCorrupted(let context) where context.codingPath.isEmpty: "is not JSON"
         case .typeMismatch(_, let context), .valueNotFound(_, let context), .dataCorrupted(let context):
-            "has a wrong value at \(place(context))"
+            "has an invalid value at \(place(context))"
         @unknown default: "is not JSON"
         }
     }

@@ -51,7 +51,7 @@ package struct Difference: Hashable, Sendable {
             // The values look the same, as 5 and "5" do, or differ only in what is hidden.
             let (typedOld, typedNew) = (old[name]?.hidingPasswords.json, new[name]?.hidingPasswords.json)
             return typedOld == typedNew || JSONValue.isSecret(name)
-                ? Field(name: name, here: shownOld, source: "another password")
+                ? Field(name: name, here: shownOld, source: "a different password")
                 : Field(name: name, here: typedOld, source: typedNew)
         }
     }
@@ -79,7 +79,7 @@ package struct Difference: Hashable, Sendable {
         case .added: "An import adds it."
         case .changed: "An import replaces it."
         case .blocked(let reason): "Not imported: \(reason)."
-        case .onlyHere: "Only on this broker. It stays: an import deletes nothing."
+        case .onlyHere: "Only on this broker. It is kept, because an import deletes nothing."
         }
     }
 

@@ -19,7 +19,7 @@ package struct PreferencesFile: Sendable {
         do {
             return try JSONDecoder().decode(Preferences.self, from: Data(text.utf8))
         } catch {
-            throw FileError(file: path, reason: "the file is damaged; your next choice replaces it")
+            throw FileError(file: path, reason: "the file is corrupt; your next change replaces it")
         }
     }
 

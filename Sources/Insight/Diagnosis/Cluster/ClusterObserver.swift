@@ -169,16 +169,16 @@ package struct ClusterObserver: Sendable {
         if node.isServing, now - last.notedAt > 6_000,
             let other = cluster.nodes.first(where: { $0.state == .minority && $0.since ?? now >= last.at })
         {
-            return "does not answer \(other.name), which may be the one that is cut off"
+            return "is unreachable from \(other.name), which may itself be cut off"
         }
         if [.down, .stopped, .silent].contains(node.state), now - last.notedAt > 4_000,
             evidence.lastSign(of: node.name) > last.at
         {
-            return "answers again, and has not yet shown that it has joined the others"
+            return "responds again, but is not yet known to have rejoined its peers"
         }
         // A report takes up to 24 s while nodes are silent.
         let lifetime = Self.lifetime + 2 * pace + (cluster.hasHangingLists ? 8_000 : 0)
-        return now - last.notedAt > lifetime ? "is in no recent answer" : nil
+        return now - last.notedAt > lifetime ? "is missing from recent responses" : nil
     }
 
     /// `isQuiet`: the change of a node that serves gets no event, because another one stands for all nodes.

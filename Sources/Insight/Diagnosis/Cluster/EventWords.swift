@@ -23,15 +23,15 @@ extension ClusterTimeline.Event {
         switch kind {
         case .nodeDown: base = state == .silent ? "went silent" : state == .stopped ? "was stopped" : "is down"
         case .nodeUp: base = "starts"
-        case .nodeServing: base = "serves again"
+        case .nodeServing: base = "is back in service"
         case .minority: base = "cannot reach a majority" + (state == nil ? ", closes client connections" : "")
         case .drained: base = "goes into maintenance"
         case .cut where isOfOneLink: return text + " is cut"
         case .cut: base = "cut off"
         case .healed where isOfOneLink: return text + " works again"
         case .healed: base = "its links work again"
-        case .leaderLost where queue == nil: return "no longer leads the metadata"
-        case .leaderElected where queue == nil: return "leads the metadata" + term
+        case .leaderLost where queue == nil: return "is no longer the metadata leader"
+        case .leaderElected where queue == nil: return "is the metadata leader" + term
         case .leaderLost: base = "leader lost"
         case .leaderElected: base = "\(node) elected" + term
         case .promoted: base = "mirror \(node) promoted"
@@ -43,7 +43,7 @@ extension ClusterTimeline.Event {
         case .joined: base = "joined the cluster"
         case .removed: base = "was removed from the cluster"
         case .restarted: base = "restarted while it was not observed"
-        case .split: base = "split brain: the network is back, but the two sides have gone on separately"
+        case .split: base = "split brain: the network is back, but the two sides still run separately"
         case .observed: base = observation
         }
         // A change is dated when it is seen, and the answers may have been far apart.
@@ -54,11 +54,11 @@ extension ClusterTimeline.Event {
     }
 
     private var observation: String {
-        if node.isEmpty { return "not observed from here on: no node answered, or the console did not run" }
+        if node.isEmpty { return "monitoring interrupted: no node answered, or the console was not running" }
         guard let state, state != .unknown else { return "its state is no longer known" }
-        if queue != nil { return "was already unavailable when it was seen" }
-        if state == .running { return "is seen again, and runs" }
-        return notBefore == nil ? "was already \(state.rawValue) when it was seen" : "is now \(state.rawValue)"
+        if queue != nil { return "was already unavailable when first seen" }
+        if state == .running { return "is visible again and running" }
+        return notBefore == nil ? "was already \(state.rawValue) when first seen" : "is now \(state.rawValue)"
     }
 }
 
@@ -66,7 +66,7 @@ extension Incident {
     /// The verb that follows the subject's name: "crashed", "lost its leader". `state`: the state of the node now.
     package func verb(_ state: NodeState?) -> String {
         switch (cause.kind, cause.fault) {
-        case (_, .node(_, .powerLoss)?): return "lost its power"
+        case (_, .node(_, .powerLoss)?): return "lost power"
         case (_, .link(_, _, .slow)?): return "has a slow link"
         case (.cut, _): return cause.isOfOneLink ? "lost a link" : "was cut off"
         case (.minority, _): return "lost its majority"

@@ -19,7 +19,7 @@ extension NodeEvidence {
     private static let margin = 500.0
     /// How long a node that has returned may take to join the others and to start its members.
     private static let joinTime = 10_000.0
-    private static let outOfService = "answers that it is not in service"
+    private static let outOfService = "reports that it is not in service"
 
     /// Nil while the evidence is undecided. `old` is the node as it was last judged. `seenAt`: when its last known
     /// state was last seen. `wasWell`: whether that state was running or draining.
@@ -126,19 +126,19 @@ extension NodeEvidence {
             state: .silent,
             since: max(pulse.since, pulse.isConfirmed && foundAt[old.name] ?? 0 < since ? 0 : miss?.from ?? 0),
             seenAt: pulse.askedAt, notBefore: [pulse.answeredAt, foundAt[old.name]].compactMap { $0 }.max(),
-            evidence: isMissed ? "answers neither us nor the other nodes" : "does not answer this console")
+            evidence: isMissed ? "is unreachable from this console and from its peers" : "does not answer this console")
         let hasEnded = [.down, .stopped].contains(old.state) && old.seenFrom == nil
         guard pulse.answer == .refused || hasEnded else { return verdict }
         // A drained node refuses connections too.
         guard isMissed || hasEnded || memberGoneAt > pulse.since && drained[old.name] == nil
         else {
             (verdict.state, verdict.since) = (.unknown, pulse.askedAt)
-            verdict.evidence = "refuses connections; whether it has ended or is in maintenance, no other node has said"
+            verdict.evidence = "refuses connections; no peer has reported whether it is down or in maintenance"
             return pulse.askedAt - pulse.since > (reports.contains(where: \.hasWaited) ? 15_000 : 5_000) ? verdict : nil
         }
         guard let state = ended(old, misses) else { return nil }
         verdict.state = state
-        verdict.evidence = isMissed ? "refuses connections, and the other nodes have lost it" : "refuses connections"
+        verdict.evidence = isMissed ? "refuses connections, and is unreachable from its peers" : "refuses connections"
         return verdict
     }
 
@@ -162,7 +162,7 @@ extension NodeEvidence {
         guard let apart = partitions[old.name], apart.count * 2 >= names.count, let listedAt else { return nil }
         return Verdict(
             state: .cutOff, since: listedAt, seenAt: listedAt,
-            evidence: "has stayed apart from \(apart.listed) since a partition")
+            evidence: "has not rejoined \(apart.listed) since a partition")
     }
 
     /// A node that a majority misses.
@@ -171,7 +171,7 @@ extension NodeEvidence {
         guard let first = misses.first, let last = misses.last else { return nil }
         var verdict = Verdict(
             state: .cutOff, since: first.from, seenAt: last.from, notBefore: foundAt[name],
-            evidence: "answers us, but not the other nodes")
+            evidence: "answers this console, but not its peers")
         if let own = minorityReports(of: name).last, own.to > first.from, pulses[name]?.fails != true,
             // Its own report takes longer than those of the others. One from before a freeze or after it proves nothing.
             old.state != .silent || own.from > seenAt
@@ -188,7 +188,7 @@ extension NodeEvidence {
             }
             // A node that has just returned answers before it has joined the others.
             let isJoining = old.isAway && old.state != .cutOff && last.from - pulse.since < Self.joinTime
-            verdict.evidence = "answers us, but not \(observer)"
+            verdict.evidence = "answers this console, but not \(observer)"
             return hasAnswered(name, during: misses) && !isJoining ? verdict : nil
         }
         // A list that has waited does not tell for which of the missing nodes.
@@ -199,7 +199,7 @@ extension NodeEvidence {
         verdict.evidence =
             state == .stopped
             ? "is listed as not running"
-            : "does not answer \(observer); whether it runs is not known without its own address"
+            : "does not answer \(observer); its own address is required to check if it is running"
         return verdict
     }
 
@@ -222,7 +222,7 @@ extension NodeEvidence {
                 && hasAnswered(peer.name, during: own) || old.state == .cutOff && foundAt[peer.name] ?? 0 > first.from
         }
         if !alive.isEmpty {
-            verdict.evidence = "answers us, but does not reach \(alive.map(\.name).listed)"
+            verdict.evidence = "answers this console, but cannot reach \(alive.map(\.name).listed)"
             return verdict
         }
         // In a split brain it lists the others as not running, although their members answer it.
@@ -234,7 +234,7 @@ extension NodeEvidence {
             return nil
         }
         verdict.state = .minority
-        verdict.evidence = "does not reach \(missed.map(\.name).listed); whether they run is not known"
+        verdict.evidence = "cannot reach \(missed.map(\.name).listed), which may or may not be running"
         return verdict
     }
 
@@ -259,7 +259,7 @@ extension NodeEvidence {
             return times.upperBound - times.lowerBound > (old.state == .running ? 4_000 : 1_500)
                 ? Verdict(
                     state: .degraded, since: times.lowerBound, seenAt: times.upperBound, notBefore: provenAt[name],
-                    evidence: "is connected, but its members of quorum queues do not run") : nil
+                    evidence: "is connected, but its quorum queue members are not running") : nil
         }
         if !wasWell {
             // The others list an emptied node as running, so one that returns must show that it has its data.

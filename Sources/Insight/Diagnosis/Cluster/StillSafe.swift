@@ -79,7 +79,7 @@ package struct StillSafe: Sendable {
 
     private func text(isFull: Bool) -> String {
         guard total > 0 else { return "No data about the nodes yet." }
-        guard !hasUnknownNodes else { return "Safety is unknown: \(up) of \(total) nodes are known to serve." }
+        guard !hasUnknownNodes else { return "Safety is unknown: \(up) of \(total) nodes are known to be up." }
         guard total > 1 else {
             return "Single node: all queues stop while it is down. A cluster of three survives one failure."
         }
@@ -88,7 +88,8 @@ package struct StillSafe: Sendable {
                 + (losses ?? "; confirmed messages are kept.")
         }
         guard inMinority.isEmpty else {
-            return "\(up) of \(total) nodes are up, but too few members of \(Self.list(inMinority)): no confirms until "
+            return
+                "\(up) of \(total) nodes are up, but too few members of \(Self.list(inMinority)) are: no confirms until "
                 + "a majority is back."
         }
         var sentence = doubt ?? (isFull ? "Still safe: \(up) of \(total) is a majority." : "Still safe.")

@@ -31,7 +31,7 @@ enum DeadLetterFate: Hashable, Sendable {
         switch self {
         case .kept(let queues): queues.isEmpty ? "they are dead-lettered" : "they go to \(queues.listed)"
         case .noExchange: "no dead-letter exchange"
-        case .displaced(let policy): "another policy outranks \(policy), which sets its dead-letter exchange"
+        case .displaced(let policy): "another policy overrides \(policy), which sets its dead-letter exchange"
         case .missingExchange(let exchange): "the dead-letter exchange \(exchange) does not exist"
         case .noRoute("", let key): "the dead-letter queue \(key ?? "named by their key") does not exist"
         case .noRoute(let exchange, let key): "\(exchange) has no binding\(key.map { " for the key \($0)" } ?? "")"

@@ -68,16 +68,16 @@ package enum Gap: Hashable, Sendable, Codable {
         case .notRead: "they have not been read yet"
         case .failed(_, let reason): reason
         case .alarmsUnknown: "the broker does not report them"
-        case .nodesUnknown: "no recent answer shows whether they run"
-        case .linksUnknown: "the broker waits for a node, and does not say for which"
+        case .nodesUnknown: "no recent response shows whether they are running"
+        case .linksUnknown: "the broker is waiting for an unidentified node"
         case .statisticsOff: "the broker's message statistics are switched off"
         case .closedVhosts: "the user has no permission there"
         case .directReplies: "before 4.2, RabbitMQ counts direct replies as unroutable too"
-        case .otherUsersClients: "the user lacks the tag monitoring"
+        case .otherUsersClients: "the user lacks the monitoring tag"
         case .suspectsUnread: "the history is still being read"
         case .observedBriefly(_, let seconds):
             "observed for only \(Seconds(seconds).asAge), and the broker keeps no history"
-        case .deliveriesNotCounted: "the broker does not count deliveries over AMQP 1.0 and MQTT, or to a local shovel"
+        case .deliveriesNotCounted: "the broker does not report deliveries over AMQP 1.0 and MQTT, or to a local shovel"
         }
     }
 

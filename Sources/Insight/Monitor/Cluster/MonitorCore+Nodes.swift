@@ -139,5 +139,5 @@ extension MonitorCore {
 
 extension EndpointError {
     static let repeatedAnswer = refused(
-        "a new list", reason: "after a node was silent, RabbitMQ may repeat an old answer for some minutes")
+        "a new list", reason: "after a node goes silent, RabbitMQ may return stale data for a few minutes")
 }

@@ -26,14 +26,14 @@ package struct StopCheck: Hashable, Sendable {
         if !cluster.cutLinks.isEmpty || cluster.isSplit
             || cluster.nodes.contains(where: { [.cutOff, .minority].contains($0.state) })
         {
-            return "the nodes do not all reach each other"
+            return "some nodes cannot reach each other"
         }
         if let other = cluster.nodes.first(where: { [.unknown, .degraded, .stray].contains($0.state) }) {
             return other.state == .unknown
                 ? "the state of \(other.name) is not known" : "\(other.name) is \(other.state.rawValue)"
         }
         if cluster.lacksMajority { return "the cluster has no majority now" }
-        if cluster.hasHangingLists { return "the broker answers no list while it waits for a node" }
+        if cluster.hasHangingLists { return "the broker cannot list objects while it waits for a node" }
         let samples = [state.queues.outline, state.nodes.outline]
         // A list shows a change of the nodes some seconds late.
         let changedAt = state.clusterLog.isPolled ? cluster.nodes.compactMap(\.since).max() : nil
@@ -41,18 +41,18 @@ package struct StopCheck: Hashable, Sendable {
             || state.time - (state.queues.sampledAt ?? .zero) > maxAge
             || changedAt.map({ state.queues.sampledAt ?? .zero < .milliseconds($0) + .seconds(5) }) == true
         {
-            return "the figures are not fresh"
+            return "the data is out of date"
         }
         if let link = cluster.unconfirmedLinks.first(where: { !$0.contains(node) }) {
-            return "no answer shows that \(link[0]) and \(link[1]) reach each other"
+            return "it is not known whether \(link[0]) and \(link[1]) can reach each other"
         }
         if let other = cluster.unconfirmedNodes.first(where: { $0 != node }) {
-            return "no answer shows that \(other) has its data; name its address too"
+            return "it is not known whether \(other) has its data; add its address"
         }
         let unknown = queues.first {
             $0.type?.needsMajority == true ? $0.online == nil : $0.type == nil || $0.node == nil
         }
-        return unknown.map { "the broker does not say where \($0.name) is stored" }
+        return unknown.map { "the broker does not report where \($0.name) is stored" }
     }
 
     /// The replicated queues whose member on a node does not run or has not caught up.

@@ -6,7 +6,7 @@ extension Resource {
         _ in
         Query { call throws(EndpointError) -> FaultState in
             guard let endpoint = call.endpoint as? any FaultInjecting else {
-                throw .refused("faults", reason: "\(call.endpoint.address) injects none")
+                throw .refused("faults", reason: "\(call.endpoint.address) does not support fault injection")
             }
             return try await endpoint.faults()
         } keep: { core, faults, _ in

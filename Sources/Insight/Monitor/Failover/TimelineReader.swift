@@ -12,7 +12,7 @@ final class TimelineReader: Sendable {
         _ source: any Inspecting, watching queues: [QueueID]?, since sinceKept: Duration?
     ) async throws(EndpointError) -> ClusterTimeline {
         guard let endpoint = source as? any TimelineRecording else {
-            throw .refused("the timeline", reason: "\(source.address) records none")
+            throw .refused("the timeline", reason: "\(source.address) does not record one")
         }
         // 4 s more, because a busy machine may delay the request.
         let missed = sinceKept.map { Int($0.components.seconds) + 4 } ?? ClusterTimeline.secondsMax

@@ -10,6 +10,8 @@ package struct History: Sendable {
     package static let overviewCapacity = 600
     /// Samples kept of each queue.
     package static let queueCapacity = 120
+    /// Samples kept of the one queue whose charts show an hour: one every 5 s.
+    private static let hourCapacity = 720
     /// Samples kept of each other object.
     package static let objectCapacity = 60
     /// Queues kept: one page of the largest size, and the rows of a screen that are not on that page.
@@ -21,6 +23,7 @@ package struct History: Sendable {
     /// Changes whenever a queue gets a sample.
     package private(set) var queueUpdates = 0
     private var queues: [QueueID: QueueHistory] = [:]
+    private var queueWithHour: QueueID?
     private var objects: [TrackedObject: Ring<ObjectPoint>] = [:]
 
     package init() {}
@@ -57,9 +60,14 @@ package struct History: Sendable {
         switch subject {
         case .overview:
             overview = overview.filled(with: samples.map { OverviewPoint($0, at: now - $0.age) }, time: \.time)
-        case .queue(let id):
+        case .queue(let id), .queueHour(let id):
+            if subject != .queue(id), queueWithHour != id {
+                queueWithHour.map { queues[$0]?.resize(to: History.queueCapacity) }
+                queueWithHour = id
+            }
             queueUpdates += 1
             makeRoom(for: queues[id] == nil ? 1 : 0, keeping: [id])
+            if queueWithHour == id { queues[id, default: QueueHistory()].resize(to: History.hourCapacity) }
             queues[id, default: QueueHistory()].record(kept: samples, at: now)
         case .exchange(let id): fill(.exchange(id))
         case .connection(let name): fill(.connection(name))
@@ -138,6 +146,12 @@ private struct QueueHistory: Sendable {
     var points = Ring<QueuePoint>(capacity: History.queueCapacity)
     var lastSeen: Duration = .zero
     @Indirect private var counters: (time: Duration, stats: MessageStats)?
+
+    mutating func resize(to capacity: Int) {
+        var resized = Ring<QueuePoint>(capacity: capacity)
+        for point in points { resized.append(point) }
+        points = resized
+    }
 
     mutating func record(countsOf sample: QueueInfo, at time: Duration) {
         var point = QueuePoint(sample, at: time)

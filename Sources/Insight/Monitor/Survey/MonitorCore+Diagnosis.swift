@@ -49,7 +49,7 @@ extension MonitorCore {
     mutating func tell(_ reading: Reading, at now: Duration) {
         guard examination != nil else { return }
         if reading.source == .queues, state.cluster.isDivided {
-            return tell(.failed(.queues, reason: "nodes that contradict each other answer at this address"), at: now)
+            return tell(.failed(.queues, reason: "the nodes behind this address give conflicting answers"), at: now)
         }
         if case .overview(let overview) = reading { poller.survey?.isScreened = overview.hasManyQueues }
         if case .failed(let source, _) = reading { poller.survey?.note(source, readAt: now) }

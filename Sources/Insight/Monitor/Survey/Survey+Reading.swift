@@ -168,7 +168,7 @@ extension Source {
         case .federationLinks: .federationLinks([])
         case .streamReaders: .streamReaders([])
         case .streamPublishers: .streamPublishers([])
-        default: .failed(self, reason: "the broker does not have this list")
+        default: .failed(self, reason: "the broker does not provide this list")
         }
     }
 }

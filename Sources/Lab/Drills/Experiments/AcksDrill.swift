@@ -10,12 +10,12 @@ struct AcksDrill {
 
     func run() async throws {
         try await bench.check(
-            "With automatic acks, a crashed consumer loses all that it held.",
+            "With automatic acks, a crashed consumer loses every message it held.",
             did:
                 "Let a consumer receive from \(Self.count.grouped) messages with a prefetch of \(Self.prefetch), and closed "
                 + "its socket before it processed one.", automatic)
         try await bench.check(
-            "With manual acks, all that it held comes back, marked as redelivered.",
+            "With manual acks, every message it held comes back, marked as redelivered.",
             did: "Did the same with a consumer that had acknowledged \(Self.processed).", manual)
         try await bench.check(
             "A consumer that does not acknowledge in time loses its channel, not its messages.",
@@ -39,7 +39,8 @@ struct AcksDrill {
         let lost = Self.count - back
         return Outcome(
             holds: back == 0,
-            "It held \(held.grouped): the prefetch does not count here. \(back.grouped) came back; \(lost.grouped) were lost.",
+            "It held \(held.grouped): the prefetch does not apply here. "
+                + "\(back.grouped) came back; \(lost.grouped) were lost.",
             figures: ["lost": lost])
     }
 
@@ -74,12 +75,12 @@ struct AcksDrill {
     private func timeout() async throws -> Outcome {
         guard let limit = bench.target.ackTimeout else {
             throw DrillError.skipped(
-                "the limit is a setting of the broker, usually 30 minutes; the embedded cluster shows it")
+                "the timeout is a broker setting, usually 30 minutes; use the embedded cluster to test it")
         }
         let queue = try await filled("timeout", with: 10)
         let (consumer, begin) = (try await bench.connect(to: bench.first), ContinuousClock.now)
         try await consumer.consume(queue, prefetch: 10, acks: .byHand)
-        try await consumer.wait(for: "the end of the channel") { $0.end != nil }
+        try await consumer.wait(for: "the channel to close") { $0.end != nil }
         let waited = ContinuousClock.now - begin
         guard case .refused(let code, _)? = consumer.end else { throw consumer.end ?? .disconnected }
         let marked = try await redeliveries(of: queue, expected: 10).count(where: \.isRedelivered)

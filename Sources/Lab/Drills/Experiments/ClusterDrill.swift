@@ -15,7 +15,7 @@ struct ClusterDrill {
             did: "Declared a classic queue on each node, published through the next node, and counted through all.",
             needs: [.nodes(2)], known)
         try await bench.check(
-            "A classic queue's messages are only on its home node: they are away while it is down, and return with it.",
+            "A classic queue's messages are only on its home node: they are unavailable until that node is back.",
             did:
                 "Had \(Self.count) messages confirmed, \(bench.crashed) the queue's node, published through another one, "
                 + "and started it again.",

@@ -18,16 +18,16 @@ struct ConfirmsDrill {
             needs: [.crashes], stored)
         try await bench.check(
             "A queue that refuses a message answers with a nack.",
-            did: "Published 15 messages to a queue that takes 10 (overflow reject-publish).", refusal)
+            did: "Published 15 messages to a queue limited to 10 (overflow reject-publish).", refusal)
         try await bench.check(
             "A message that reaches no queue is confirmed too; only mandatory brings it back.",
             did: "Published 10 messages without mandatory and 10 with it to an exchange without bindings.", unroutable)
         try await bench.check(
-            "A publisher that sends unconfirmed messages again loses nothing, but may make duplicates.",
+            "A publisher that resends unconfirmed messages loses nothing, but may create duplicates.",
             did: "Cut the publisher's connection five times while confirms were under way.", resending)
         try await bench.check(
             "What does waiting for confirms cost?",
-            did: "Measured persistent messages a second with three ways to wait for confirms.", rates)
+            did: "Measured persistent messages per second with three ways to wait for confirms.", rates)
     }
 
     private func queued() async throws -> Outcome {
@@ -92,7 +92,7 @@ struct ConfirmsDrill {
         let mandatory = try await client.publishAndWait(10..<20, to: .init(exchange: exchange))
         return Outcome(
             holds: plain.confirmed == 10 && mandatory.returned == 10,
-            "Without mandatory \(plain.confirmed) were confirmed and dropped without a sign. With it \(mandatory.returned) "
+            "Without mandatory \(plain.confirmed) were confirmed and silently dropped. With it \(mandatory.returned) "
                 + "came back before their confirm.")
     }
 

@@ -78,8 +78,8 @@ struct DurabilityDrill {
         }
         return Outcome(
             holds: lost == 0,
-            (lost == 0 ? "Everything durable came back." : "\(lost.counting("durable thing")) did not come back.")
-                + (extra == 0 ? " Nothing transient did." : " So did some transient things; do not rely on that."),
+            (lost == 0 ? "Everything durable came back." : "\(lost.counting("durable item")) did not come back.")
+                + (extra == 0 ? " Nothing transient did." : " So did some transient items; do not rely on that."),
             figures: ["lost": lost, "transient_kept": extra], table: table)
     }
 
@@ -136,7 +136,7 @@ struct DurabilityDrill {
         return Outcome(
             holds: wrong.isEmpty,
             wrong.isEmpty
-                ? "Each queue dropped what its settings say, and the publisher was told nothing."
+                ? "Each queue dropped what its settings say, and the publisher was not notified."
                 : "These did not do what their settings say: \(wrong.joined(separator: "; ")).", table: table)
     }
 

@@ -29,7 +29,7 @@ struct MirroredDrill {
     }
 
     private func words(_ old: Int, _ new: Int) -> String {
-        "The new leader lacked \(old.grouped) of the \(Self.older.grouped) older messages, and \(new) of the "
+        "The new leader was missing \(old.grouped) of the \(Self.older.grouped) older messages, and \(new) of the "
             + "\(Self.newer) newer ones. All had been confirmed."
     }
 

@@ -21,7 +21,7 @@ struct PrefetchDrill {
             curve)
         try await bench.check(
             "Without a prefetch, a backlog moves into the memory of a slow consumer.",
-            did: "Attached a consumer that is still at its first message to 10,000 messages of 1 kB.", memory)
+            did: "Attached a consumer that is stuck on its first message to 10,000 messages of 1 kB.", memory)
     }
 
     private func limit() async throws -> Outcome {

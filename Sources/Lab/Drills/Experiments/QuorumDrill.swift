@@ -14,11 +14,11 @@ struct QuorumDrill {
 
     func run() async throws {
         try await bench.check(
-            "When the leader dies, another member leads, and nothing confirmed is lost.",
+            "When the leader dies, another member takes over, and nothing confirmed is lost.",
             did: "Published with confirms through another node, and \(bench.crashed) the leader.", needs: Self.needs,
             isMain: true, leaderDies)
         try await bench.check(
-            "With a minority of its members down, the queue goes on.",
+            "With a minority of its members down, the queue stays available.",
             did: "First \(bench.crashed) as many members as the queue can spare, then published and consumed.",
             needs: Self.needs, minority)
         try await bench.check(
@@ -100,7 +100,7 @@ struct QuorumDrill {
         let left = bench.running.count
         client.publish(Self.count..<Self.count + 100, to: .queue(queue))
         let deadline = ContinuousClock.now + Self.watch
-        try await client.wait(for: "the end of the watch") {
+        try await client.wait(for: "the observation to end") {
             $0.end != nil || $0.answers.count >= 100 || .now > deadline
         }
         let answers = client.takeAnswers()

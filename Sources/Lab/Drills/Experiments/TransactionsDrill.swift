@@ -15,14 +15,14 @@ struct TransactionsDrill {
 
     func run() async throws {
         try await bench.check(
-            "A commit puts all messages into their queues, and none is there before.",
+            "A commit puts all messages into their queues, and none arrives before it.",
             did: "Published \(Self.size) messages to each of three queues in one transaction.", commit)
         try await bench.check(
             "A rollback leaves no trace.",
             did: "Published 10 messages and acknowledged 10 deliveries, rolled back, and committed nothing.", rollback)
         try await bench.check(
             "A commit is all or nothing when one queue is full.",
-            did: "Committed 10 messages to each of two queues; one takes 5 and refuses more.", fullQueue)
+            did: "Committed 10 messages to each of two queues; one is limited to 5 and rejects the rest.", fullQueue)
         try await bench.check(
             "A crash during a commit leaves all or nothing.",
             did: "Committed to three queues without a pause, and \(bench.crashed) the client's node, up to "
@@ -31,7 +31,7 @@ struct TransactionsDrill {
         try await bench.check(
             "What do transactions cost? RabbitMQ's guide says that they are 250 times slower.",
             did:
-                "Measured persistent messages a second in transactions, and with confirms in batches of the same size.",
+                "Measured persistent messages per second in transactions, and with confirms in equally large batches.",
             rates)
     }
 
@@ -142,15 +142,16 @@ struct TransactionsDrill {
                 return atomic(
                     false,
                     "Crash \(round) left a part of the open transaction: \(parts.listed) of \(Self.size) messages. "
-                        + "The \(total.grouped) committed ones were whole.",
+                        + "The \(total.grouped) committed ones were complete.",
                     figures: ["crashes": round, "lost": 0, "partial": 1])
             }
             bench.tell("\(round) of \(Self.crashes) crashes: all or nothing so far.")
         }
         return Outcome(
             holds: true,
-            "The open transaction was there as a whole after \(whole) of \(Self.crashes) crashes, and not at all after \(none). "
-                + "The \(total.grouped) committed ones were whole."
+            "The open transaction was complete after \(whole) of \(Self.crashes) crashes, "
+                + "and absent after \(none). "
+                + "The \(total.grouped) committed ones were complete."
                 + (bench.product == "Warren" ? "" : " That may be luck: AMQP 0-9-1 promises it only for one queue."),
             figures: ["crashes": Self.crashes, "lost": 0, "partial": 0])
     }

@@ -126,7 +126,7 @@ final class DrillClient: Sendable {
     /// The number of ready messages in a queue.
     func count(_ queue: String) async throws -> Int {
         guard case .queueDeclareOK(let found) = try await call(QueueDeclare(queue: queue, passive: true)) else {
-            throw ClientError.protocolViolation("another reply than queue.declare-ok")
+            throw ClientError.protocolViolation("a reply other than queue.declare-ok")
         }
         return Int(found.messageCount)
     }

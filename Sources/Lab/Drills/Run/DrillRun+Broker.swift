@@ -227,7 +227,7 @@ extension DrillRun {
     /// Asks the first management API that answers. Nil if it does not find the object.
     @discardableResult
     func manage<Value>(_ ask: (DrillTarget.Endpoint) async throws(EndpointError) -> Value) async throws -> Value? {
-        var failure: any Error = DrillError.skipped("it needs the management API")
+        var failure: any Error = DrillError.skipped("it requires the management API")
         for endpoint in target.management {
             do throws(EndpointError) {
                 return try await ask(endpoint)
@@ -264,7 +264,7 @@ extension DrillRun {
         // A new task, so that the command is not cut short.
         try await Task { try await control.crash(node) }.value
         do {
-            try await witness?.wait(for: "the end of a node", within: .seconds(25)) { $0.end != nil }
+            try await witness?.wait(for: "a node to stop", within: .seconds(25)) { $0.end != nil }
         } catch DrillError.late {
             throw DrillError.setup(
                 "\(node.name) still serves its clients 25 s after the crash command, which must kill it at once")
@@ -289,7 +289,7 @@ extension DrillRun {
         }.value
         for node in nodes {
             do {
-                try await wait(for: "the start of \(node.name)", within: Self.startPatience) {
+                try await wait(for: "\(node.name) to start", within: Self.startPatience) {
                     try await briefly(at: node) { _ in true }
                 }
             } catch let error as DrillError {

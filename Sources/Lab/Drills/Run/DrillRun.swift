@@ -16,7 +16,7 @@ enum DrillError: Error, CustomStringConvertible {
 
     var description: String {
         switch self {
-        case .late(let what, let limit): "waited \(limit.words) in vain for \(what)"
+        case .late(let what, let limit): "timed out after \(limit.words) waiting for \(what)"
         case .skipped(let reason), .setup(let reason): reason
         }
     }
@@ -129,11 +129,12 @@ final class DrillRun: Sendable {
 
     private func require(_ need: Precondition) throws {
         switch need {
-        case .crashes where target.control == nil: throw DrillError.skipped("it needs a crash: \(target.whyNoCrashes)")
+        case .crashes where target.control == nil:
+            throw DrillError.skipped("it requires a crash: \(target.whyNoCrashes)")
         case .management where target.management.isEmpty:
-            throw DrillError.skipped("it needs the management API (--management)")
+            throw DrillError.skipped("it requires the management API (--management)")
         case .nodes(let count) where nodes.count < count:
-            throw DrillError.skipped("it needs the addresses of \(count) nodes, and has \(nodes.count)")
+            throw DrillError.skipped("it requires the addresses of \(count) nodes, and has \(nodes.count)")
         default: break
         }
     }
@@ -184,7 +185,7 @@ final class DrillRun: Sendable {
             return try await wait(for: "a queue", within: .seconds(10)) { try await self.describe(queue) }.node
         } catch DrillError.late {
             throw DrillError.setup(
-                "the management API does not list the queues of \(client.node.uri); is it that broker's?")
+                "the management API does not list the queues of \(client.node.uri); does it belong to that broker?")
         }
     }
 
@@ -200,7 +201,7 @@ final class DrillRun: Sendable {
         do {
             try await deleteDeclarations()
         } catch {
-            note(problem: "Queues, exchanges and policies named \(prefix)* may be left: \(error).")
+            note(problem: "Queues, exchanges and policies named \(prefix)* may be left behind: \(error).")
         }
         await closeClients()
         change { $0.finish() }

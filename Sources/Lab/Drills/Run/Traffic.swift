@@ -96,7 +96,7 @@ final class Traffic: Sendable {
     /// Lets the next client that has messages under way die with them, and waits for that.
     func crash(_ role: Role) async throws {
         state.withLock { _ = $0.wantedCrashes.insert(role) }
-        try await bench.wait(for: "a client at work") {
+        try await bench.wait(for: "an active client") {
             state.withLock { $0.wantedCrashes.contains(role) } ? nil : true
         }
     }

@@ -77,7 +77,9 @@ struct DemoConsumer: Sendable {
             ledger = owner.ledger
             mark = ledger.mark(of: flow.queue)
             repairs = owner.repairs
-            if case .slow(let perSecond)? = flow.trouble { pace = DemoPace(perSecond: perSecond) }
+            if case .slow(let perSecond)? = flow.trouble ?? flow.episode?.trouble {
+                pace = DemoPace(perSecond: perSecond)
+            }
         }
 
         func attach(to channel: ClientChannel) {
@@ -120,7 +122,7 @@ struct DemoConsumer: Sendable {
             guard !isOver else { return }
             switch repairs.trouble(of: flow) {
             case .slow?: ripe = min(pace?.due(at: DeliveryAudits.now) ?? 0, held.count)
-            case .stuck?: return
+            case .stuck?: ripe = 0
             case nil: break
             }
             if ripe > 0 {

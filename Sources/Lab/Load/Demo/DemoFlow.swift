@@ -1,3 +1,5 @@
+internal import Foundation
+
 /// One stream of messages in the demo's shop: its queue, the services that publish and consume, and its rate.
 struct DemoFlow: Sendable {
     /// How its publishers learn that the broker has stored a message.
@@ -36,9 +38,12 @@ struct DemoFlow: Sendable {
     /// Most unacknowledged deliveries of each consumer; 0 for no limit. With fewer, a busy machine could not keep up.
     var prefetch: UInt16 = 300
     var trouble: Trouble?
+    /// A trouble that comes and goes by itself: for a minute in every ten, the first time in this minute of the demo.
+    var episode: (minute: Int, trouble: Trouble)?
+    var rhythm = DemoRhythm.steady
 
     /// Whether every confirmed message must be delivered: not if the queue has no consumer, or one in trouble.
-    var isAudited: Bool { !consumers.isEmpty && trouble == nil }
+    var isAudited: Bool { !consumers.isEmpty && trouble == nil && episode == nil }
 
     /// The flows of the shop. The two queues whose consumers are in trouble are full within a minute. The other limits
     /// leave room for the seconds that a consumer needs to leave a silent node.
@@ -50,11 +55,11 @@ struct DemoFlow: Sendable {
             deadLetterExchange: "orders.dlx", perSecond: 1000,
             publishers: [DemoService("checkout-eu-1", node: 0), DemoService("checkout-eu-2", node: 2)],
             consumers: [DemoService("warehouse-eu-1", node: 2), DemoService("warehouse-eu-2", node: 0)],
-            consumerTag: "pack-orders"),
+            consumerTag: "pack-orders", rhythm: .wave(period: 47)),
         DemoFlow(
             queue: "orders.us", kind: .quorum, home: 0, maxLength: 10_000, exchange: "orders", key: "order.us.new",
             perSecond: 350, document: .order(currency: "USD"), publishers: [DemoService("checkout-us", node: 2)],
-            consumers: [DemoService("warehouse-us", node: 1)], consumerTag: "pack-orders"),
+            consumers: [DemoService("warehouse-us", node: 1)], consumerTag: "pack-orders", rhythm: .wave(period: 130)),
         DemoFlow(
             queue: "invoices", home: 2, maxLength: 3_000, dropsOldest: true, perSecond: 200, document: .invoice,
             publishers: [DemoService("billing", node: 0)], consumers: [DemoService("pdf-printer", node: 2)],
@@ -71,6 +76,15 @@ struct DemoFlow: Sendable {
             queue: "audit.tx", home: 0, maxLength: 5_000, perSecond: 60, document: .booking, safety: .transactions,
             publishers: [DemoService("bookkeeper", node: 1)], consumers: [DemoService("archiver", node: 0)],
             consumerTag: "archive-bookings"),
+        DemoFlow(
+            queue: "shipping.label-printing", home: 0, maxLength: 2_000, perSecond: 20, document: .booking,
+            publishers: [DemoService("dispatcher", node: 1)], consumers: [DemoService("label-printer", node: 0)],
+            consumerTag: "print-labels", episode: (5, .stuck(prefetch: 300)), rhythm: .wave(period: 75)),
+        DemoFlow(
+            queue: "marketing.newsletters", home: 2, maxLength: 5_000, dropsOldest: true, perSecond: 40,
+            document: .mail,
+            publishers: [DemoService("campaigns", node: 0)], consumers: [DemoService("bulk-mailer", node: 2)],
+            consumerTag: "send-newsletters", episode: (9, .slow(perSecond: 15)), rhythm: .bursts(period: 40)),
         DemoFlow(queue: "orders.eu.dlq", home: 2, maxLength: 1_000, dropsOldest: true),
     ]
 
@@ -92,4 +106,21 @@ struct DemoService: Sendable {
     let node: Int
 
     init(_ name: String, node: Int) { (self.name, self.node) = (name, node) }
+}
+
+/// How the rate of a flow changes with time. Periods are in seconds.
+enum DemoRhythm: Sendable {
+    case steady
+    case wave(period: Double)
+    /// Eight times the rate for the last five seconds of each period.
+    case bursts(period: Double)
+
+    /// The factor for the rate, so many seconds after the publisher began.
+    func factor(at seconds: Double) -> Double {
+        switch self {
+        case .steady: 1
+        case .wave(let period): 1 + 0.35 * sin(2 * .pi * seconds / period)
+        case .bursts(let period): seconds.truncatingRemainder(dividingBy: period) >= period - 5 ? 8 : 1
+        }
+    }
 }

@@ -63,7 +63,7 @@ struct DemoPublisher: Sendable {
             bodies = flow.document.bodies()
             let flaws = flow.deadLetterExchange == nil ? [] : DemoFlaw.allCases
             flawedBodies = Dictionary(uniqueKeysWithValues: flaws.map { ($0, owner.flow.document.bodies(with: $0)) })
-            pace = DemoPace(perSecond: flow.perSecond * owner.rate / Double(flow.publishers.count))
+            pace = DemoPace(perSecond: flow.perSecond * owner.rate / Double(flow.publishers.count), flow.rhythm)
             template = PublishTemplate(
                 exchange: flow.exchange, routingKey: flow.key ?? flow.queue, mandatory: true,
                 properties: DemoDocument.properties(of: flow.publishers[publisher]))
@@ -166,18 +166,21 @@ struct DemoPublisher: Sendable {
 /// Computes how many messages are due. The rate varies at random, so that the charts look like real traffic.
 struct DemoPace {
     private let perSecond: Double
-    private var owed = 0.0
+    private let rhythm: DemoRhythm
+    private var (owed, seconds) = (0.0, 0.0)
     private var last: UInt64?
 
     /// A delayed publisher catches up on at most this much time, milliseconds.
     private static let arrears: UInt64 = 300
 
-    init(perSecond: Double) { self.perSecond = perSecond }
+    init(perSecond: Double, _ rhythm: DemoRhythm = .steady) { (self.perSecond, self.rhythm) = (perSecond, rhythm) }
 
     mutating func due(at now: UInt64) -> Int {
         defer { last = now }
         guard let last else { return 0 }
-        owed += perSecond * Double(min(now - min(now, last), Self.arrears)) / 1000 * Double.random(in: 0.85...1.15)
+        let step = Double(min(now - min(now, last), Self.arrears)) / 1000
+        seconds += step
+        owed += perSecond * rhythm.factor(at: seconds) * step * Double.random(in: 0.85...1.15)
         let count = owed.rounded(.down)
         owed -= count
         return Int(count)

@@ -6,7 +6,7 @@ package enum LoadError: Error, Hashable, Sendable, CustomStringConvertible {
     /// What was counted.
     package var description: String {
         switch self {
-        case .miscounted(let what): "the sums do not add up: \(what)"
+        case .miscounted(let what): "the message counts do not match: \(what)"
         }
     }
 }

@@ -42,20 +42,20 @@ package struct LoadPlan: Hashable, Sendable, Codable {
         if !(1...64).contains(publishers) { return "publishers: use 1 to 64, not \(publishers)" }
         if !(0...64).contains(consumers) { return "consumers: use 0 to 64, not \(consumers)" }
         if !(1...Self.maxQueues).contains(queues) { return "queues: use 1 to \(Self.maxQueues), not \(queues)" }
-        if !(0...(16 << 20)).contains(bodyBytes) { return "size: use 0 to 16777216 octets, not \(bodyBytes)" }
+        if !(0...(16 << 20)).contains(bodyBytes) { return "size: use 0 to 16777216 bytes, not \(bodyBytes)" }
         if !(0...1_000_000).contains(confirmWindow) { return "confirms: use 0 to 1000000, not \(confirmWindow)" }
         if !(0...100_000).contains(transactionSize) { return "tx: use 0 to 100000, not \(transactionSize)" }
-        if transactionSize > 0, confirmWindow > 0 { return "a channel has transactions or confirms, not both" }
+        if transactionSize > 0, confirmWindow > 0 { return "a channel can use transactions or confirms, not both" }
         if !(0...100_000).contains(ackBatch) { return "ack batch: use 0 to 100000, not \(ackBatch)" }
         if ackBatch > 0, prefetch > 0, Int(prefetch) < ackBatch {
             return "prefetch \(prefetch) is below the ack batch of \(ackBatch): nothing would ever be acknowledged"
         }
         for (name, rate) in [("rate", publishRate), ("consume rate", consumeRate)]
         where rate != 0 && !Self.rates.contains(rate) {
-            return "\(name): use 0.01 to 10000000 messages a second, or 0 for no limit, not \(rate)"
+            return "\(name): use 0.01 to 10000000 messages per second, or 0 for no limit, not \(rate)"
         }
         if consumeRate > 0, ackBatch == 0 || prefetch == 0 {
-            return "a consume rate needs an ack batch and a prefetch: without both the broker sends as fast as it can"
+            return "a consume rate requires an ack batch and a prefetch; otherwise the broker sends at full speed"
         }
         if !(0.1...86_400).contains(seconds) { return "duration: use 0.1 to 86400 seconds, not \(seconds)" }
         return nil

@@ -73,31 +73,31 @@ extension EndpointError: CustomStringConvertible {
             case .unreachable(let address, let reason, atProxy: true):
                 "\(address) cannot be reached: \(reason)"
             case .unreachable(let address, Self.untrusted, _):
-                "\(address) cannot be reached (\(Self.untrusted)); if a private authority has issued it, use --cacertfile"
+                "\(address) cannot be reached (\(Self.untrusted)); if it was issued by a private CA, use --cacertfile"
             case .unreachable(let address, let reason, atProxy: false) where reason.contains("certificate"):
                 "\(address) cannot be reached (\(reason)); check the host name, cacertfile, certfile and keyfile"
             case .unreachable(let address, let reason, atProxy: false):
-                "\(address) cannot be reached (\(reason)); check that the broker and its management API run there"
+                "\(address) cannot be reached (\(reason)); check that the broker and its management API are running"
             case .noManagement(let address, let reason):
                 "\(address) has no management API (\(reason)); give the URL of the management plugin, usually port 15672"
             case .timedOut(let address, let limit):
-                "\(address) gave no complete answer within \(limit.secondsText) s; it may be overloaded"
+                "\(address) did not finish responding within \(limit.secondsText) s; it may be overloaded"
             case .unauthorized(let address):
-                "\(address) does not accept the login; check user and password, or the token"
+                "\(address) rejected the login; check the username and password, or the token"
             case .forbidden(let resource, let tag?):
-                "this user may not use \(resource); it needs the tag '\(tag)'"
+                "access to \(resource) requires the '\(tag)' tag"
             case .forbidden(let resource, nil):
-                "this user may not use \(resource); it needs a permission in that vhost"
+                "access to \(resource) requires permissions in that vhost"
             case .notFound(let resource):
-                "\(resource) does not exist, or this user may not see it"
+                "\(resource) does not exist, or is not visible to this user"
             case .refused(let resource, let reason):
                 "the broker refused \(resource): \(reason)"
             case .notBegun(let what, let reason):
                 "\(what) did not begin: \(reason)"
             case .throttled(let wait?):
-                "the broker asks to wait \(wait.secondsText) s before the next request"
+                "the broker requires a wait of \(wait.secondsText) s before the next request"
             case .throttled(nil):
-                "the broker asks for fewer requests; raise the refresh interval"
+                "the broker is limiting requests; raise the refresh interval"
             // No broker sends these (RFC 9110 §15.6.3, §15.6.5).
             case .server(let status, _) where status == 502 || status == 504:
                 "a proxy in front of the broker answered with status \(status); check that the proxy can reach the broker"
@@ -110,7 +110,7 @@ extension EndpointError: CustomStringConvertible {
             case .cancelled:
                 "the request was cancelled"
             case .notRecorded:
-                "the recording does not have this"
+                "this is not in the recording"
             }
         return String(text.unicodeScalars.map { $0.properties.generalCategory == .control ? " " : Character($0) })
     }

@@ -17,6 +17,16 @@ package enum ChartSubject: Hashable, Sendable {
     case channel(String)
     /// A node, by its name.
     case node(String)
+    /// The last hour of a queue. The other subjects have a minute, except the overview.
+    case queueHour(QueueID)
+
+    /// Nil for another kind of object.
+    package var queue: QueueID? {
+        switch self {
+        case .queue(let id), .queueHour(let id): id
+        default: nil
+        }
+    }
 }
 
 /// The figures that a broker has kept of one earlier moment.

@@ -28,10 +28,6 @@ package enum JSONValue: Hashable, Sendable {
         if case .integer(let value) = self { value } else { nil }
     }
 
-    /// The truth value, when this is one.
-    package var boolValue: Bool? {
-        if case .bool(let value) = self { value } else { nil }
-    }
 }
 
 extension JSONValue: Codable {

@@ -61,7 +61,7 @@ func quotes() throws {
 @Test(
     "a filter that cannot be read says what is wrong, where, and what is expected",
     arguments: [
-        ("!", 2, "nothing to look for", "a text, ~regex or a field"),
+        ("!", 2, "nothing to search for", "text, ~regex or a field"),
         ("mail \"a b", 6, "the quote is not closed", "a second \""),
         ("x redy>5", 3, "there is no field 'redy'", "ready, or quotes"),
         ("colour=red", 1, "there is no field 'colour'", "one of name, vhost,"),
@@ -73,8 +73,8 @@ func quotes() throws {
         ("ready>99999999999999999999", 7, "is invalid", "a number"), ("ready==5", 7, "'=5' is invalid", "a number"),
         ("memory<1Q", 8, "'1Q' is invalid", "a size such as"),
         ("state>running", 6, "'state' is not a number", "= or !="),
-        ("durable=perhaps", 9, "'perhaps' is invalid", "yes or no"), ("type=\"\"", 6, "no value", "a text"),
-        ("~", 2, "nothing to look for", "a regular expression"),
+        ("durable=perhaps", 9, "'perhaps' is invalid", "yes or no"), ("type=\"\"", 6, "no value", "text"),
+        ("~", 2, "nothing to search for", "a regular expression"),
         ("a ~(b", 6, "missing closing parenthesis", "a regular expression"),
         ("~é[漢", 5, "missing terminating ]", "a regular expression"),
         ("~(?<é>a)(?&b)x", 12, "non-existent subpattern", "a regular expression"),

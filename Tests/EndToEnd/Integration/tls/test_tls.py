@@ -48,9 +48,9 @@ def test_a_mistake_ends_the_start_and_says_what_to_do(tls):
         (key + ["locked.key", "--tls-passphrase-file", "password"], "does not open the key"),
         (SERVER + ["--tls-authorities", "server.key"], "the authorities file server.key holds no certificate"),
         (SERVER + ["--tls-authorities", "empty"], "is empty"),
-        (SERVER + ["--tls-require-certificate"], "needs --tls-authorities"),
+        (SERVER + ["--tls-require-certificate"], "requires --tls-authorities"),
         (SERVER + ["--nodes", "3", "--amqps-port", "5671"], "--amqp-port 5672 and --amqps-port 5671 overlap"),
-        (["--tls-only"], "needs --tls-certificate"),
+        (["--tls-only"], "requires --tls-certificate"),
     ]:
         done = tls.run_in_folder(tls.binary, "serve", "--ephemeral", *options)
         assert done.returncode == 2, done.stderr
@@ -219,13 +219,13 @@ def test_sighup_takes_good_files_keeps_the_old_for_bad_ones_and_closes_nothing(t
     assert tls.socket("amqp/ssl", alice, session=session).session_reused
     with tls.pika("alice") as before:
         tls.files.write("server.pem", "old.pem")
-        tls.reload("error tls: keeps the old certificate, key and authorities: the key in server.key does not fit")
+        tls.reload("error tls: keeping the old certificate, key and authorities: the key in server.key does not fit")
         tls.files.write("server.key", "old.key")
         tls.reload("the certificate in server.pem has expired")
         assert shown_name(tls, "amqp/ssl") == "localhost"
         for target, source in (("server.pem", "new.pem"), ("server.key", "new.key"), ("trusted.pem", "other.pem")):
             tls.files.write(target, source)
-        tls.reload("read the files again; the certificate is valid until 2049-01-01T00:00:00Z")
+        tls.reload("reloaded the files; the certificate is valid until 2049-01-01T00:00:00Z")
         assert [shown_name(tls, kind) for kind in tls.ports] == ["renewed", "renewed"]
         tls.pika("bob").close()
         with pytest.raises(ssl.SSLError):
@@ -256,7 +256,7 @@ def test_the_health_check_answers_as_rabbitmq_about_the_certificate_in_use(tls):
     tls.files.write("server.pem", "long.pem")
     tls.files.write("server.key", "long.key")
     assert check("3/weeks")[0] == 503
-    tls.reload("read the files again")
+    tls.reload("reloaded the files")
     assert check("3/weeks")[0] == 200
 
 

@@ -19,8 +19,8 @@ extension Form {
             .text(.user).hint("the password is asked for, and never saved"),
             .text(.authorityFile).hint("only for a private certificate authority: its PEM file"),
             .text(.tunnel).hint("only if the address needs one: ssh -N -L 15673:localhost:15672 mq.example"),
-            .flag(.readOnly, false).hint("refuses every change of this broker"),
-            .flag(.plainHTTP, false).hint("to another machine: the network can read the password"),
+            .flag(.readOnly, false).hint("blocks all changes to this broker"),
+            .flag(.plainHTTP, false).hint("to a remote host; the password is sent unencrypted"),
         ]
         var form = leading("Add a context", verb: "Save", fields: filled ?? fields, at: now) { fields throws(Problem) in
             let request = try saving(fields, beside: known)
@@ -36,7 +36,7 @@ extension Form {
             throw Problem(.name, "type a name without spaces")
         }
         if known.contains(where: { $0.name == text(.name) }) {
-            throw Problem(.name, "there is a context \(text(.name)) already")
+            throw Problem(.name, "context \(text(.name)) already exists")
         }
         var new = NewContext(name: text(.name), urls: try urls(in: text(.address), isPlain: fields[.plainHTTP].isOn))
         (new.user, new.tunnelCommand) = (text(.user), text(.tunnel))
@@ -53,7 +53,7 @@ extension Form {
     }
 
     private static func urls(in text: String, isPlain: Bool) throws(Problem) -> [String] {
-        if text.contains("@") { throw Problem(.address, "an address has no login; type the user in the next field") }
+        if text.contains("@") { throw Problem(.address, "leave the login out; type the user in the next field") }
         var urls: [String] = []
         for word in text.split(whereSeparator: { $0 == " " || $0 == "," }) {
             let address: BrokerAddress

@@ -24,7 +24,7 @@ package struct ContextList: Sendable {
         switch result {
         case .success(let glance):
             (lines[place].glance, lines[place].sampledAt, lines[place].error) = (glance, now, nil)
-            lines[place].points.removeAll { now - $0.time > TimeSeries.span * 2 }
+            lines[place].points.removeAll { now - $0.time > .seconds(120) }
             lines[place].points.append(ContextLine.Point(time: now, overview: glance.overview))
         case .failure(let error):
             lines[place].error = error

@@ -16,7 +16,7 @@ enum ContextRows {
     static let columns: [Column<ContextRow>] =
         [
             .name(
-                "CONTEXT", 10, "its name in the configuration; * marks the one that the console is on",
+                "CONTEXT", 10, "its name in the configuration; * marks the current context",
                 \.line.label.name
             )
             .field("name", "the context's name").styled { $0.line.label.color?.role }
@@ -33,7 +33,7 @@ enum ContextRows {
         .text("PRODUCT", 8, 7, "RabbitMQ, LavinMQ or Warren", \.line.glance?.capabilities.product.name)
             .field("product"),
         .text("VERSION", 7, 6, "the product's version", \.line.glance?.capabilities.version).field("version"),
-        .count("NODES", 5, 1, "nodes that are up, of all", \.nodesUp)
+        .count("NODES", 5, 1, "running nodes / all nodes", \.nodesUp)
             .written { both($0.nodesUp, $0.line.glance?.nodes).map { "\($0)/\($1.count)" } }
             .styled(.critical) { $0.nodesUp != $0.line.glance?.nodes?.count },
         .count("QUEUES", 6, 8, "queues of all vhosts", \.overview?.objectTotals.queues).field("queues", "queues"),
@@ -85,13 +85,13 @@ enum ContextRows {
         }
         guard let line = state.list.selection.flatMap({ state.contextList[$0] }) else { return nil }
         let health = state.health(of: line)
-        let enter = line.isShown ? "The console is on it." : "\(state.keyName(of: .open)) switches to it."
+        let enter = line.isShown ? "This is the current context." : "\(state.keyName(of: .open)) switches to it."
         let text =
             switch health {
             case .ok: "no node is down, no alarm; its queues are not checked here. \(enter)"
             case .answers: "the state of its nodes is unknown; this user may lack the tag 'monitoring'. \(enter)"
             case .waiting: "waiting for its login and its first answer."
-            case .slow: "its figures are overdue. A broker that answers slowly is asked less often."
+            case .slow: "its figures are out of date. A slow broker is polled less often."
             case .alarm, .nodeDown: line.problems.prefix(3).map(\.problem.sentence).joined(separator: " ")
             case .unreachable: line.error?.contextWords ?? ""
             case _ where line.error.map(line.label.asksForLogin) == true && !line.isShown:

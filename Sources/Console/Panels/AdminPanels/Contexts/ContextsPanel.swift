@@ -45,9 +45,12 @@ package struct ContextsPanel: ListPanel, BackgroundPanel {
             (answered.filter { $0.label.name == ref.id.name } + answered.filter { $0.label.name != ref.id.name })
             .prefix(state.panelSize.columns / chartWidth)
         return RelatedObjects(charts: [
-            TimeChart(lines.map { .init("\($0.label.name) in", .publish, $0.points, at: \.time, \.publish) }),
             TimeChart(
-                lines.map { .init("\($0.label.name) ready", .depth, $0.points, at: \.time, \.ready, .count) }),
+                "Published",
+                zip(lines, ThemeRole.series).map { .init($0.label.name, $1, $0.points, at: \.time, \.publish) }),
+            TimeChart(
+                "Ready",
+                zip(lines, ThemeRole.series).map { .init($0.label.name, $1, $0.points, at: \.time, \.ready, .count) }),
         ])
     }
 

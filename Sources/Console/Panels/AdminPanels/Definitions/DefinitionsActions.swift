@@ -20,7 +20,7 @@ extension Action {
 
     static let importDefinitions = Action(
         name: "import-definitions", defaultKeys: ["i"], label: "import",
-        description: "send all differences that are marked add or change",
+        description: "import all rows marked 'add' or 'change'",
         group: .change, isDangerous: true, needs: [.tag(.administrator), .differences], footerRank: 2,
         run: { state in
             let isFiltered = !state.list.filter.isEmpty || state.list.problemsOnly
@@ -86,7 +86,7 @@ extension Mutation {
                 guard case .success(.compared(let found)) = result else { return [] }
                 let key = found.sentCount == 0 ? "" : "; \(state.keyName(of: .importDefinitions)) imports"
                 return DefinitionsPanel.list(found, at: state.now) + [
-                    .status(StatusMessage(outcome: .accepted, text: "Compared, nothing was sent\(key)."))
+                    .status(StatusMessage(outcome: .accepted, text: "Compared; nothing was sent\(key)."))
                 ]
             })
     }
@@ -123,7 +123,7 @@ extension Mutation {
                         .status(StatusMessage(outcome: found.sentCount == 0 ? .accepted : .failed, text: text))
                     ]
                 case .failure(.notBegun): return []
-                case .failure: return [.appendToStatus(". A part may be there: compare again.")]
+                case .failure: return [.appendToStatus(". The import may be incomplete: compare again.")]
                 case .success:
                     return [DefinitionsPanel.change { $0.comparison = Sample() }, .reload(nil)]
                 }
@@ -147,7 +147,7 @@ extension DefinitionsComparison {
             kinds(.added, "Added"),
             kinds(.changed, "Replaced"), messageWarning,
             "No definition is deleted."
-                + (blockedCount == 0 ? "" : " Left out: \(blockedCount.grouped) marked cannot."),
+                + (blockedCount == 0 ? "" : " \(blockedCount.grouped) cannot be imported."),
             addsVhost ? broker.user.map { "\($0.name) gets all permissions in the new vhosts." } : nil,
         ].compactMap { $0 } + notes
     }
@@ -157,11 +157,11 @@ extension Form {
     fileprivate static func exportDefinitions(_ state: any PanelContext) -> Form {
         Form(
             "Export definitions", verb: "Export",
-            warning: "The file holds the hashes of passwords, and the passwords in URIs.",
-            fields: [.suggestion(.file, "definitions.json").hint("a new file; none is overwritten"), scope(state)],
+            warning: "The file holds password hashes and any passwords in URIs.",
+            fields: [.suggestion(.file, "definitions.json").hint("a new file; existing files are kept"), scope(state)],
             at: state.now
         ) { fields throws(Problem) in
-            if fields[.file].text.isEmpty { throw Problem(.file, "a file is needed") }
+            if fields[.file].text.isEmpty { throw Problem(.file, "a file is required") }
             return .exportDefinitions(to: fields[.file].text, vhost: fields[.vhost].filled)
         }
     }
@@ -171,7 +171,7 @@ extension Form {
         return Form("Compare with a file", verb: "Compare", fields: [file, scope(state), passwords], at: state.now) {
             fields throws(Problem) in
             let path = fields[.file].text
-            if path.isEmpty { throw Problem(.file, "a file is needed") }
+            if path.isEmpty { throw Problem(.file, "a file is required") }
             return .compare(with: path, vhost: fields[.vhost].filled, takesPasswords: fields[.passwords].isOn) {
                 _ throws(EndpointError) in try .read(file: path)
             }
@@ -192,12 +192,12 @@ extension Form {
         ) { fields throws(Problem) in
             let other = OtherBroker(
                 name: fields[.broker].text, user: fields[.user].filled, password: fields[.password].filled)
-            if other.name.isEmpty { throw Problem(.broker, "a context or a URL is needed") }
+            if other.name.isEmpty { throw Problem(.broker, "a context or a URL is required") }
             if other.name.contains("@") {
                 throw Problem(.broker, "put the user and the password into their own fields")
             }
             if !other.isURL, other.user ?? other.password != nil { throw Problem(.user, "a context has its own login") }
-            if other.user != nil, other.password == nil { throw Problem(.password, "the user's password is needed") }
+            if other.user != nil, other.password == nil { throw Problem(.password, "the user's password is required") }
             return .compare(
                 with: other.name.hidingPasswords, vhost: fields[.vhost].filled, takesPasswords: fields[.passwords].isOn
             ) {

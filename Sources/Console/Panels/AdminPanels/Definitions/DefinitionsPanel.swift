@@ -126,7 +126,7 @@ private let differenceColumns: [Column<Difference>] = [
     .name("DEFINITION", 28, "+ is added, ~ is changed, ! cannot be imported, = is only here; then its kind and name") {
         "\($0.verdict.label.sign) \($0.item.id.kind.noun) \($0.item.title)"
     }.styled(\.role),
-    .text("IMPORT", 6, 2, "what an import does: add, change, cannot, or it stays", \.verdict.label.word)
+    .text("IMPORT", 6, 2, "what an import does: add, change, cannot (blocked) or stays (kept)", \.verdict.label.word)
         .field("import", "add, change, cannot or stays").styled(\.role),
     .field("kind", "queue, exchange, binding, user, policy …", text: \.item.id.kind.noun),
     .text("VHOST", 8, 1, "the vhost it is in", \.item.id.vhost).field("vhost"),

@@ -10,7 +10,7 @@ package struct FederationPanel: ListPanel {
     package static let listing = Listing(
         FederationRows.columns,
         emptyHint:
-            "A link needs a parameter federation-upstream, and a policy that names it for an exchange or a queue.",
+            "A link requires a federation-upstream parameter and a policy that applies it to an exchange or a queue.",
         items: { $0.monitor[.federationLinks].page() }, ref: { $0.ref }, unlisted: { ObjectRef(.federationLinks, $0) },
         rows: { links, state in links.map { FederationRows.row($0, showsVhost: state.monitor.showsVhost) } })
 
@@ -77,7 +77,7 @@ extension Mutation {
                 let link = try await read(endpoint)
                 return BlastRadius { age in
                     [
-                        "Its state is \(link.status ?? "unknown") (\(age)). It connects again to \(link.upstreamTitle).",
+                        "Its state is \(link.status ?? "unknown") (\(age)). It reconnects to \(link.upstreamTitle).",
                         "With the default ack mode, on-confirm, messages wait at the upstream meanwhile, and those in "
                             + "flight may arrive twice. With another mode those in flight may be lost.",
                     ]

@@ -89,7 +89,7 @@ extension Mutation {
         switch component {
         case "shovel": "The shovel stops and is deleted."
         case "federation-upstream", "federation-upstream-set": "The federation links that use it stop."
-        case ParameterInfo.limitsComponent: "All limits of the vhost end."
+        case ParameterInfo.limitsComponent: "All limits of the vhost are removed."
         default: "The \(component) parameter is deleted."
         }
     }
@@ -113,13 +113,13 @@ extension Form {
             known.map { "Edit \($0.ref.noun) \($0.name)" } ?? "Add a parameter", verb: "Set",
             fields: (known == nil ? identity : []) + [
                 .text(.value, known?.value.json ?? "").hint("JSON, such as {\"uri\":\"amqp://user:***@host\"}"),
-                .secret(.password).hint("takes the place of every ***; empty keeps the stored passwords"),
+                .secret(.password).hint("replaces every ***; empty keeps the stored passwords"),
             ], at: state.now
         ) { fields throws(Problem) in
             var typed = if let known { known } else { try newParameter(fields, listed) }
             let password = fields[.password].text
             guard let value = try? JSONDecoder().decode(JSONValue.self, from: Data(fields[.value].text.utf8)) else {
-                throw Problem(.value, "this is not JSON; a text needs quotation marks")
+                throw Problem(.value, "this is not JSON; a string requires quotation marks")
             }
             typed.value = password.isEmpty ? value : value.filling(password: password)
             if !password.isEmpty, typed.value == value { throw Problem(.value, "write *** where the password belongs") }
@@ -137,7 +137,7 @@ extension Form {
         let taken = listed.filter { $0.component == component && $0.vhost === vhost }.map(\.name)
         try check(newName: fields[.name].text, field: .name, of: "parameter", taken: taken)
         try check(newName: component, field: .component, of: "component", taken: [])
-        if vhost == "" { throw Problem(.vhost, "a vhost is needed; the default one is \"/\"") }
+        if vhost == "" { throw Problem(.vhost, "a vhost is required; the default one is \"/\"") }
         return ListedParameter(vhost: vhost, component: component, name: fields[.name].text, value: .null)
     }
 }

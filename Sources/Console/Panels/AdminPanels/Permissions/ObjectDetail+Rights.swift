@@ -103,14 +103,14 @@ extension ObjectDetail {
 
     private static func notes(_ rights: [ObjectRights]) -> [String] {
         var notes = [
-            "A binding needs \"bind from\" on its exchange and \"bind to\" on its destination.",
+            "A binding requires \"bind from\" on its exchange and \"bind to\" on its destination.",
             "\"declare\" means to create or delete it. \"never\": no user may do it.",
         ]
         if rights.contains(where: { $0.name.isEmpty && $0.answers[.publish] == .yes }) {
             notes.append("Through the default exchange this user can publish to every queue.")
         }
         if rights.contains(where: { $0.answers.values.contains(.unknown) }) {
-            notes.append("?: the console cannot read this expression, or it reaches the limit of matching.")
+            notes.append("?: the console cannot parse this expression, or it is too costly to match.")
         }
         return notes
     }

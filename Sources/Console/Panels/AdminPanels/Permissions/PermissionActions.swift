@@ -14,7 +14,7 @@ extension Action {
 
     static let clearPermission = Action(
         name: "clear-permission", defaultKeys: [.control("d")], label: "clear",
-        description: "take the user's access to this vhost away",
+        description: "revoke the user's access to this vhost",
         group: .change, isDangerous: true, needsSelection: true, needs: [.tag(.administrator), .setCell], footerRank: 3,
         run: { state in
             state.act(on: state.targetCell) { [.confirm(.clearPermission($0, isLogin: $0.user.name === state.login))] }
@@ -50,7 +50,7 @@ extension Action {
 
 extension Precondition {
     fileprivate static let topicPermissions = Precondition.endpoint { endpoint, _ in
-        endpoint.hasTopicPermissions ? nil : "\(endpoint.productTitle) has no topic permissions"
+        endpoint.hasTopicPermissions ? nil : "\(endpoint.productTitle) does not support topic permissions"
     }
 
     fileprivate static let setCell = Precondition { state in
@@ -133,7 +133,7 @@ extension Mutation {
             }
             return BlastRadius { _ in
                 [
-                    "This allows more: \(topic.user) may then use every routing key on \(topic.exchange).",
+                    "This widens access: \(topic.user) may then use every routing key on \(topic.exchange).",
                     "Now: write \(topic.write)  read \(topic.read)",
                 ]
             }

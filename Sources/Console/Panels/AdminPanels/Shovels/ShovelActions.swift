@@ -44,7 +44,7 @@ extension BlastRadius {
         BlastRadius { age in
             var sentences = [
                 "Its state is \(shovel.stateText) (\(age)).",
-                "It connects again, from \(shovel.source.words) to \(shovel.destination.words).",
+                "It reconnects and moves messages from \(shovel.source.words) to \(shovel.destination.words).",
             ]
             // A shovel that is not connected holds no messages.
             guard ["running", "flow", "blocked"].contains(shovel.state) else { return sentences }

@@ -51,7 +51,7 @@ extension ShovelInfo {
         switch state {
         case "running": "moves messages from \(source.words) to \(destination.words)."
         // RabbitMQ 3.10 never reports why a shovel cannot connect.
-        case "starting" where reason == nil: "starting. If this lasts, it cannot connect; the broker's log says why."
+        case "starting" where reason == nil: "starting. If this persists, it cannot connect; the broker's log says why."
         case "flow", "blocked": "slowed down: \(destination.words) takes no more messages, or its broker has an alarm."
         case "paused": "paused by a user; it moves nothing until it is resumed."
         case nil: "defined, but no node reports it, so it moves nothing. The broker's log says why."
@@ -75,7 +75,7 @@ extension ShovelInfo.End {
     /// The same with its broker.
     var words: String {
         let parts = [title, uri.map(brokerTitle)].compactMap { $0 }
-        return parts.isEmpty ? "an unreported place" : parts.joined(separator: " at ")
+        return parts.isEmpty ? "an unknown endpoint" : parts.joined(separator: " at ")
     }
 }
 
@@ -106,7 +106,7 @@ extension ObjectDetail {
         }
         guard let definition = shovel.definition else {
             head("DEFINITION")
-            let reason = shovel.vhost == nil ? "in the node's advanced.config" : "shown with the tag policymaker"
+            let reason = shovel.vhost == nil ? "in the node's advanced.config" : "requires the policymaker tag"
             lines.append(.row(reason, .dim, nil))
             return
         }

@@ -7,7 +7,7 @@ package struct ShovelsPanel: ListPanel {
 
     package static let listing = Listing(
         ShovelRows.columns,
-        emptyHint: "A parameter of the component shovel defines one: rabbitmqctl set_parameter shovel NAME '{…}'.",
+        emptyHint: "Define one with a shovel parameter: rabbitmqctl set_parameter shovel NAME '{…}'.",
         items: { $0.monitor[.shovels].page() }, ref: { $0.ref }, unlisted: { ObjectRef(.shovels, $0) },
         rows: { shovels, state in shovels.map { ShovelRows.row($0, showsVhost: state.monitor.showsVhost) } })
 
@@ -48,7 +48,7 @@ extension Precondition {
     /// RabbitMQ 4.3 restarts shovels and links for the tag "policymaker".
     static let restarting = Precondition.endpoint { endpoint, state in
         endpoint.product == .lavinMQ
-            ? "LavinMQ has no request for a restart; it connects again by itself"
+            ? "LavinMQ cannot restart it on request; it reconnects automatically"
             : Precondition.tag(.policymaker).refusal(state)
     }
 

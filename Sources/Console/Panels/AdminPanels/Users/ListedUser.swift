@@ -61,7 +61,7 @@ extension ListedUser {
     package static let fields: [Column<ListedUser>] = [
         .field("name", "the user's full name", text: \.name),
         .field("tags", "all its tags, with commas between them", text: { $0.tags.joined(separator: ",") }),
-        .field("administrator", "whether it has the tag administrator", flag: \.isAdministrator),
+        .field("administrator", "whether it has the administrator tag", flag: \.isAdministrator),
         .field("password", "whether it has a password", flag: \.hasPassword),
         .field("vhosts", "the number of vhosts that it may connect to", count: \.permissions.count),
     ]

@@ -17,7 +17,7 @@ extension Action {
 
     static let userPermissions = Action(
         name: "user-permissions", defaultKeys: ["p"], label: "permissions",
-        description: "show the user's row in the matrix of permissions",
+        description: "show the user's row in the permissions matrix",
         group: .view, needsSelection: true, needs: [.tag(.administrator)], footerRank: 3,
         run: { state in state.act(on: state.targetUser) { [.reveal(.permission(user: $0.name, vhost: ""))] } })
 
@@ -52,7 +52,7 @@ struct UserChange: Hashable, Sendable {
     var lockOut: [String] {
         var sentences: [String] = []
         if !tags.contains(EndpointUser.Tag.administrator.rawValue) {
-            sentences.append("It loses the tag administrator: only another administrator can give it back.")
+            sentences.append("It loses the administrator tag: only another administrator can give it back.")
         }
         if password == .removed { sentences.append("It loses its password: this console cannot log in any more.") }
         if case .new = password {
@@ -64,7 +64,7 @@ struct UserChange: Hashable, Sendable {
     /// A broker removes the password of a user that is written without one, so the hash is read and written back.
     func send(to endpoint: any Configuring) async throws(EndpointError) {
         let stored = try await endpoint.settings([.user], vhost: nil, name: name).users.first
-        if isNew, stored != nil { throw .notBegun("the change", reason: "user '\(name)' exists already") }
+        if isNew, stored != nil { throw .notBegun("the change", reason: "user '\(name)' already exists") }
         if !isNew, stored == nil { throw .notFound("user '\(name)'") }
         let tags = (keepsTags ? stored?.tags : nil) ?? tags
         var user = UserInfo(name: name, tags: tags)
@@ -167,7 +167,7 @@ extension Form {
                 throw Problem(.passwordAgain, "type the same password again")
             }
             guard !hasNone else {
-                throw Problem(.noPassword, "a password is typed: switch this off, or remove the password")
+                throw Problem(.noPassword, "switch this off, or clear the password field")
             }
             password = .new(text)
         } else if hasNone == (known?.hasPassword == false), known != nil {

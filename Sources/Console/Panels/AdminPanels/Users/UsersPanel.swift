@@ -6,7 +6,8 @@ package struct UsersPanel: ListPanel {
     package static let needs: [Precondition] = [.tag(.administrator)]
     package static let polls: Set<Resource> = [.list(.users), .list(.channels)]
     package static let isPerVhost = false
-    package static let actions = PanelActions(both: [.editUser, .userPermissions, .deleteUser], list: [.addUser])
+    package static let actions = PanelActions(
+        both: [.editUser, .userPermissions, .deleteUser], list: [.addUser, .addWatcher])
 
     package static let listing = Listing(
         userColumns + ListedUser.fields, items: { $0.monitor[.users].page() }, ref: { .user($0.name) },
@@ -28,7 +29,7 @@ package struct UsersPanel: ListPanel {
         for permission in user.permissions { detail.add(permission, named: permission.vhost) }
         if user.permissions.isEmpty {
             detail.lines.append(
-                .row("No access to any vhost. \(state.keyName(of: .userPermissions)) sets one.", .dim, nil))
+                .row("No access to any vhost. \(state.keyName(of: .userPermissions)) grants access.", .dim, nil))
         }
         return detail
     }
@@ -56,8 +57,8 @@ private let userColumns: [Column<ListedUser>] = [
     .text("VHOSTS", 18, 1, "the vhosts that it may connect to") {
         $0.permissions.isEmpty ? "no access" : $0.permissions.map(\.vhost).joined(separator: " ")
     }.wider((120, 44), (160, 80)).styled(.warning, if: \.permissions.isEmpty),
-    .limit("MAX-CONN", 8, 3, "its limit of connections") { $0.limits[LimitInfo.connections] },
-    .limit("MAX-CHAN", 8, 4, "its limit of channels, in all its connections") { $0.limits[LimitInfo.channels] },
+    .limit("MAX-CONN", 8, 3, "its connection limit") { $0.limits[LimitInfo.connections] },
+    .limit("MAX-CHAN", 8, 4, "its channel limit, across all its connections") { $0.limits[LimitInfo.channels] },
 ]
 
 private func row(_ user: ListedUser, isLogin: Bool) -> Row<ListedUser> {

@@ -32,7 +32,7 @@ extension VhostInfo {
     /// Why the broker would refuse to delete it; nil if it would not.
     fileprivate var protection: String? {
         isProtected == true
-            ? "the vhost is protected from deletion; rabbitmqctl disable_vhost_deletion_protection ends that" : nil
+            ? "the vhost is protected from deletion; rabbitmqctl disable_vhost_deletion_protection lifts that" : nil
     }
 }
 
@@ -55,7 +55,7 @@ extension Mutation {
                 let endpoint = try context.endpoint.configuring
                 // The same request declares a vhost and changes one, and the list on the screen may be old.
                 let exists = try await endpoint.vhosts().contains { $0.name === name }
-                if isNew, exists { throw .notBegun("the change", reason: "vhost '\(name)' exists already") }
+                if isNew, exists { throw .notBegun("the change", reason: "vhost '\(name)' already exists") }
                 if !isNew, !exists { throw .notFound("vhost '\(name)'") }
                 if let metadata { try await endpoint.set([.vhost(metadata)]) }
                 try await limits.send(to: endpoint, as: Setting.vhostLimit)
@@ -120,7 +120,7 @@ extension Form {
         if describes {
             fields.append(.text(.description, known?.info.description ?? ""))
             fields.append(
-                .text(.tags, known?.info.tags?.joined(separator: " ") ?? "").hint("words with spaces between them"))
+                .text(.tags, known?.info.tags?.joined(separator: " ") ?? "").hint("separated by spaces"))
         }
         if let broker, broker.hasDefaultQueueType {
             // A type that is set cannot be removed over HTTP, only replaced.

@@ -90,10 +90,10 @@ private let vhostColumns: [Column<ListedVhost>] = [
     .count("UNACK", 5, 4, "deliveries that are not acknowledged yet", \.info.messagesUnacknowledged),
     .count("USERS", 5, 3, "users with a permission in it", \.permissions?.count)
         .field("users", "the number of users with a permission in it"),
-    .limit("MAX-CONN", 8, 1, "its limit of connections") { $0.limits[LimitInfo.connections] },
-    .limit("MAX-QUEUES", 10, 1, "its limit of queues") { $0.limits[LimitInfo.queues] },
-    .text("TAGS", 16, 6, "words for people and scripts") { ($0.info.tags ?? []).joined(separator: " ") }.styled(.dim),
-    .text("DESCRIPTION", 16, 5, "a text for people") { $0.info.description ?? "" }.wider((120, 32), (160, 64))
+    .limit("MAX-CONN", 8, 1, "its connection limit") { $0.limits[LimitInfo.connections] },
+    .limit("MAX-QUEUES", 10, 1, "its queue limit") { $0.limits[LimitInfo.queues] },
+    .text("TAGS", 16, 6, "free-form labels") { ($0.info.tags ?? []).joined(separator: " ") }.styled(.dim),
+    .text("DESCRIPTION", 16, 5, "a free-form description") { $0.info.description ?? "" }.wider((120, 32), (160, 64))
         .styled(.dim),
 ]
 

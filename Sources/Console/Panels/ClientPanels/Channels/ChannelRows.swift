@@ -73,9 +73,9 @@ package enum ChannelRows {
         if channel.transactional == true {
             let open = Figures.count(channel.messagesUncommitted)
             return
-                "in transactions, \(open) publishes and \(Figures.count(channel.acksUncommitted)) acks not committed."
+                "transactional; \(open) publishes and \(Figures.count(channel.acksUncommitted)) acks not committed."
         }
-        guard let consumers = channel.consumerCount else { return "the broker gives no statistics of it." }
+        guard let consumers = channel.consumerCount else { return "the broker reports no statistics for it." }
         return consumers == 0
             ? "no consumer." : consumers == 1 ? "1 consumer." : "\(consumers.grouped) consumers."
     }

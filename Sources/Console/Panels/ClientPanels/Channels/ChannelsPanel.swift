@@ -28,19 +28,22 @@ package struct ChannelsPanel: ListPanel {
         let points = monitor.history.object(.channel(ref.id.name))
         return [
             TimeChart(
+                "Publishes",
                 subject: .channel(ref.id.name),
                 [
-                    TimeChart.Series("Published", .publish, points, at: \.time, \.incoming),
-                    TimeChart.Series("Confirmed", .confirm, points, at: \.time, \.confirmed),
+                    .init("published", .publish, points, at: \.time, \.incoming),
+                    .init("confirmed", .confirm, points, at: \.time, \.confirmed),
                 ]),
             TimeChart(
+                "Deliveries",
                 [
-                    TimeChart.Series("Delivered", .deliver, points, at: \.time, \.outgoing),
-                    TimeChart.Series("Acked", .ack, points, at: \.time, \.acknowledged),
+                    .init("delivered", .deliver, points, at: \.time, \.outgoing),
+                    .init("acked", .ack, points, at: \.time, \.acknowledged),
                 ]),
             TimeChart(
+                "Unacked",
                 [
-                    TimeChart.Series("Unacked", .unacked, points, at: \.time, \.level, .count)
+                    .init("unacked", .unacked, points, at: \.time, \.level, .count)
                 ]),
         ]
     }

@@ -39,7 +39,7 @@ extension Precondition {
         guard let user = endpoint.user, !user.has(.administrator),
             let owner = state.panelType.clients(state).compactMap(\.user).first(where: { $0 !== user.name })
         else { return nil }
-        return "the connection belongs to \(owner); \(user.name) needs the tag administrator to close it"
+        return "the connection belongs to \(owner); \(user.name) requires the administrator tag to close it"
     }
 }
 

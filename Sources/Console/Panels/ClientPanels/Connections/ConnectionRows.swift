@@ -47,8 +47,8 @@ enum ConnectionRows {
         case "flow": "slowed down: it publishes faster than the broker can handle."
         case "closing", "closed": "is being closed."
         case "running" where connection.isMQTT:
-            "an MQTT client of user \(connection.user ?? Figures.notProvided). Its messages are in no rate."
-        case nil: "user \(connection.user ?? Figures.notProvided); the broker does not tell its state."
+            "an MQTT client of user \(connection.user ?? Figures.notProvided). Rates exclude its messages."
+        case nil: "user \(connection.user ?? Figures.notProvided); the broker does not report its state."
         case "running": "\(count(connection.channels)), user \(connection.user ?? Figures.notProvided)."
         case let state?: "state \(state)."
         }
@@ -56,7 +56,7 @@ enum ConnectionRows {
 
     private static func count(_ channels: Int?) -> String {
         switch channels {
-        case nil: "channels not provided"
+        case nil: "channels not reported"
         case 1: "1 channel"
         case let count?: "\(count.grouped) channels"
         }

@@ -25,10 +25,11 @@ package struct ConnectionsPanel: ListPanel {
         let points = monitor.history.object(.connection(ref.id.name))
         return [
             TimeChart(
+                "Traffic",
                 subject: .connection(ref.id.name),
                 [
-                    TimeChart.Series("From the client", .publish, points, at: \.time, \.incoming, .bytesPerSecond),
-                    TimeChart.Series("To the client", .deliver, points, at: \.time, \.outgoing, .bytesPerSecond),
+                    .init("from the client", .publish, points, at: \.time, \.incoming, .bytesPerSecond),
+                    .init("to the client", .deliver, points, at: \.time, \.outgoing, .bytesPerSecond),
                 ])
         ]
     }
@@ -36,7 +37,7 @@ package struct ConnectionsPanel: ListPanel {
     package static func relatedObjects(_ ref: ObjectRef, _ state: any PanelContext) -> RelatedObjects {
         let own = (state.monitor.channels.value?.items ?? []).filter { $0.connectionName == ref.id.name }
         let channels = own.isEmpty ? [] : [RelatedObjects.List("Its channels", own, ChannelRows.columns)]
-        return RelatedObjects(lists: channels + RelatedObjects.queues("Queues", state).lists)
+        return RelatedObjects(lists: channels)
     }
 
     package static func clients(_ state: any PanelContext) -> [Client] {

@@ -3,10 +3,10 @@ enum ConsumerRows {
     static let columns: [Column<ListedConsumer>] = [
         // No column shows the address of a client that has a name.
         .searched { $0.info.channelDetails?.address ?? $0.info.consumerTag },
-        .name("QUEUE", 12, "the queue that it consumes", \.info.queue?.name),
+        .name("QUEUE", 12, "the queue that it consumes", \.info.queue?.name).keptWhole,
         .field("queue", "the queue's full name", text: \.info.queue?.name),
         .field("vhost", "the vhost of the queue", text: \.info.queue?.vhost),
-        .text("TAG", 9, 4, "the consumer tag", \.info.consumerTag).field("tag", "the full consumer tag")
+        .text("TAG", 8, 4, "the consumer tag", \.info.consumerTag).field("tag", "the full consumer tag")
             .wider((110, 20), (150, 32)),
         .text("CLIENT", 21, 3, "the client's name, else its product and address", \.client).wider((150, 32)),
         .field("host", "the client's address", text: \.info.channelDetails?.peerHost),
@@ -19,7 +19,7 @@ enum ConsumerRows {
         .count("UNACK", 6, 0, "unacknowledged deliveries of its channel, which other consumers may share", \.unacked)
             .field("unacked", "unacknowledged deliveries of its channel").styled(.warning, if: \.isBlocked),
         .number(
-            "NO ACK", 7, 0, "time without an ack while deliveries are unacknowledged; > at least; ! it has a problem"
+            "LAST ACK", 8, 0, "time without an ack while deliveries are unacknowledged; > at least; ! it has a problem"
         ) {
             $0.ackWait.map { $0.length / .seconds(1) }
         }.written { waitText($0) + ($0.isBlocked ? "!" : "") }.styled(.warning, if: \.isBlocked),

@@ -31,14 +31,16 @@ package struct ConsumersPanel: ListPanel {
         let points = monitor.history.object(.channel(name))
         return [
             TimeChart(
+                "Its channel",
                 subject: .channel(name),
                 [
-                    TimeChart.Series("Channel out", .deliver, points, at: \.time, \.outgoing),
-                    TimeChart.Series("Channel acks", .ack, points, at: \.time, \.acknowledged),
+                    .init("delivered", .deliver, points, at: \.time, \.outgoing),
+                    .init("acked", .ack, points, at: \.time, \.acknowledged),
                 ]),
             TimeChart(
+                "Unacked",
                 [
-                    TimeChart.Series("Channel holds", .unacked, points, at: \.time, \.level, .count)
+                    .init("unacked", .unacked, points, at: \.time, \.level, .count)
                 ]),
         ]
     }

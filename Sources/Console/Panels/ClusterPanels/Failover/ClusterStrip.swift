@@ -25,7 +25,7 @@ enum ClusterStrip {
         let hasMatrix = cluster.isAsked && wanted <= size.columns && (hasBoth || state.monitor.probe == nil)
         let split = !hasMatrix ? 0 : hasBoth ? wanted : size.columns
         if hasMatrix {
-            canvas.draw(TitledBox("Who sees whom"), in: Rect(column: 0, row: 0, columns: split, rows: size.rows)) {
+            canvas.draw(TitledBox("Connectivity"), in: Rect(column: 0, row: 0, columns: split, rows: size.rows)) {
                 drawMatrix(cluster, state, &$0)
             }
         }
@@ -50,7 +50,7 @@ enum ClusterStrip {
     private static func drawMatrix(_ cluster: Cluster, _ state: any PanelContext, _ canvas: inout Canvas) {
         let names = state.nodeNames
         let start = cell + 16
-        canvas.put("ANSWERS US", .header, column: cell, row: 0)
+        canvas.put("REACHABLE", .header, column: cell, row: 0)
         for (place, node) in cluster.nodes.enumerated() {
             let name = TextWidth.cutMiddle(names.fit(node.name, 0), cell - 1)
             canvas.put(name, .header, column: start + place * cell, row: 0)
@@ -79,7 +79,7 @@ enum ClusterStrip {
         if let ends = cluster.cutLinks.first?.between {
             return ("Cut link: " + ends.joined(separator: " – "), .critical)
         }
-        let count = "\(cluster.servingCount) of \(cluster.nodes.count) serve"
+        let count = "\(cluster.servingCount) of \(cluster.nodes.count) serving"
         if cluster.lacksMajority { return ("\(count): no majority", .critical) }
         return cluster.nodes.count(where: \.isServing) * 2 > cluster.nodes.count
             ? ("\(count): a majority", .dim) : (count, .warning)
@@ -92,7 +92,7 @@ enum ClusterStrip {
         }
         if let note = state.heldListsNote { texts.append((note, .warning)) }
         for (isAsked, words) in [
-            (true, "Answering us: "), (false, "Known only from the others, because no address is known to be theirs: "),
+            (true, "Reachable: "), (false, "Reported only by their peers, because their addresses are unknown: "),
         ] {
             let names = cluster.nodes.filter {
                 !troubled.contains($0) && (cluster.contacts[$0.name]?.heartbeat != nil) == isAsked
@@ -112,9 +112,9 @@ enum ClusterStrip {
 
     private static func drawProbe(_ probe: ProbeReading, _ state: any PanelContext, _ canvas: inout Canvas) {
         guard !probe.nodes.isEmpty else {
-            let text = probe.failure.map { "The probe did not begin: \($0)" }
+            let text = probe.failure.map { "The probe did not start: \($0)" }
             return FailoverView.put(
-                text ?? (probe.hasEnded ? "Stopped before it began." : "Declaring its queues …"),
+                text ?? (probe.hasEnded ? "Stopped before it started." : "Declaring its queues …"),
                 text == nil ? .dim : .critical, &canvas)
         }
         let (size, names) = (canvas.size, state.nodeNames)
@@ -191,8 +191,8 @@ extension PanelContext {
         }
         guard monitor.cluster.hasHangingLists else {
             return
-                "Nodes that contradict each other answer at this address, and no list is read\(age). Connect to one node."
+                "The nodes behind this address disagree and lists are not refreshed\(age). Connect to one node."
         }
-        return "RabbitMQ answers no list while it waits for a node\(age).\(depths ?? "")"
+        return "RabbitMQ does not return lists while it waits for a node\(age).\(depths ?? "")"
     }
 }

@@ -17,7 +17,7 @@ enum FailoverEventsView {
     private static func draw(_ timeline: FailoverTimeline, _ state: any PanelContext, _ canvas: inout Canvas) {
         let (height, events) = (canvas.size.rows, timeline.events)
         guard !events.isEmpty else {
-            canvas.put("None yet. Failures, elections and returns are listed here.", .dim, column: 1, row: 0)
+            canvas.put("None yet. Failures, elections and recoveries are listed here.", .dim, column: 1, row: 0)
             return
         }
         let isChosen = state.failover.part == .events && !state.isSnapshot

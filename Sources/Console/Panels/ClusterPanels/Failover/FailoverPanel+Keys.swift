@@ -77,7 +77,7 @@ extension PanelContext {
             return "\(lost.text) lost \(lost.count == 1 ? "its leader" : "their leaders")"
         }
         if let gone = names(.unavailable) {
-            return "\(gone.text) \(gone.count == 1 ? "is" : "are") down with \(incident.cause.node)"
+            return "\(gone.text) \(gone.count == 1 ? "is" : "are") down along with \(incident.cause.node)"
         }
         let state = monitor.clusterLog.nodes.first { $0.name == incident.cause.node }?.state
         return "\(incident.cause.subject) \(incident.verb(state))"

@@ -152,7 +152,7 @@ extension FailoverView {
         let focus = timeline.focus.map { TextWidth.cutMiddle($0.name, 18) } ?? "nothing"
         let gap = timeline.queues.contains(where: \.isMeasured) ? "outage" : "possibly no leader"
         let phases: [(NodeLane.Phase, String)] = [
-            (.down, "down"), (.leader, "leads \(focus)"), (.follower, "follows"), (.starting, "starts"),
+            (.down, "down"), (.leader, "leads \(focus)"), (.follower, "follows"), (.starting, "starting"),
             (.cutOff, "cut off"), (.minority, "minority"),
         ]
         var pen = 2

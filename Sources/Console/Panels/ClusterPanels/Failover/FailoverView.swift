@@ -148,7 +148,7 @@ enum FailoverView {
         else { return nil }
         let others = (troubles.isEmpty ? queues.count : troubles.count) - 1
         let time = since.map { state.clock.time(log.wallClock(at: $0)) } ?? "the console started"
-        return "\(name) is \(word) since before \(time)" + (others > 0 ? ", and \(others) more." : ".")
+        return "\(name) has been \(word) since before \(time)" + (others > 0 ? ", and \(others) more." : ".")
     }
 
     /// The text before anything has happened.

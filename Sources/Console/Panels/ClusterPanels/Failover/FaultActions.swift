@@ -74,7 +74,7 @@ extension NodeFault {
     /// As a verb before the node's name.
     fileprivate var verb: String {
         switch self {
-        case .powerLoss: "cut the power of"
+        case .powerLoss: "cut the power to"
         case .crash, .pause, .resume, .isolate, .heal, .restart: rawValue
         }
     }
@@ -83,7 +83,7 @@ extension NodeFault {
     fileprivate var inProgress: String {
         switch self {
         case .crash: "Crashing"
-        case .powerLoss: "Cutting the power of"
+        case .powerLoss: "Cutting the power to"
         case .pause: "Pausing"
         case .resume: "Resuming"
         case .isolate: "Isolating"

@@ -33,7 +33,7 @@ extension PanelContext {
 extension Precondition {
     fileprivate static let probe = Precondition.endpoint { endpoint, state in
         if endpoint.recordsTimeline { return "not needed: this broker records confirms itself" }
-        return state.probeName == nil ? "no AMQP address is known; name one with --amqp" : nil
+        return state.probeName == nil ? "no AMQP address is known; specify one with --amqp" : nil
     }
 }
 
@@ -72,8 +72,8 @@ extension Mutation {
 extension BlastRadius {
     static let startingProbe = BlastRadius { _ in
         [
-            "Through each named node a quorum queue is declared: this name and a number. Ten small persistent messages a second go "
-                + "through each node to each of them, and are consumed.",
+            "Declares a quorum queue through each listed node, with this name plus a number. The probe publishes "
+                + "ten small persistent messages a second through each node to each queue, and consumes them.",
             "The queues are deleted when the probe stops or the console quits, or else by the broker after "
                 + "\(Figures.age(ProbeReading.expiry)).",
         ]

@@ -1,6 +1,6 @@
 /// The features that RabbitMQ will remove or has removed, and who uses them, in all vhosts.
 package struct DeprecatedFeaturesPanel: ListPanel {
-    package static let title = PanelTitle(tab: "Deprecated", summary: "what RabbitMQ drops, and who still uses it")
+    package static let title = PanelTitle(tab: "Deprecated", summary: "deprecated features and what still uses them")
     package static let needs: [Precondition] = [.feature { $0.noDeprecations }]
     package static let polls: Set<Resource> = [.list(.deprecatedFeatures)]
     package static let isPerVhost = false
@@ -43,7 +43,7 @@ private enum DeprecationRows {
         .text("PHASE", 25, 0, "permitted by default, then denied by default, then removed", \.phase),
         .text("STATE", 9, 2, "whether this broker permits it, by its phase and the configuration", \.feature.state)
             .field("state", "permitted or denied"),
-        .text("FIRST USER", 36, 3, "the first object that uses it; Enter lists all") { $0.users.first?.title ?? "" }
+        .text("USED BY", 36, 3, "the first object that uses it; Enter lists all") { $0.users.first?.title ?? "" }
             .styled(.dim),
     ]
 
@@ -67,7 +67,7 @@ extension DeprecatedUse {
     fileprivate var words: String {
         guard let isUsed else { return "use unknown: \(gaps.joined(separator: "; "))." }
         guard isUsed else { return "not in use." }
-        guard let first = users.first else { return "in use, says the broker." }
+        guard let first = users.first else { return "the broker reports it as in use." }
         return "used by \(first.title)" + (userCount > 1 ? " and \((userCount - 1).grouped) more." : ".")
     }
 }
@@ -83,9 +83,9 @@ extension ObjectDetail {
         add("provided by", use.feature.providedBy)
         for case let text? in [use.advice, use.feature.documentation] { add(paragraph: text) }
         head("USED BY" + (use.userCount > 0 || use.gaps.isEmpty ? " \(use.userCount.grouped)" : ""))
-        for gap in use.gaps { add(paragraph: "Not all is known: \(gap).", .dim) }
+        for gap in use.gaps { add(paragraph: "This list may be incomplete: \(gap).", .dim) }
         if use.isUsed == true, use.users.isEmpty, use.gaps.isEmpty {
-            add(paragraph: "The broker finds users in vhosts that this user may not see.", .dim)
+            add(paragraph: "It is used in vhosts that this user cannot access.", .dim)
         }
         lines += use.users.map { .row("\($0.title)  \($0.note)", .text, Link(opens: $0.ref)) }
         if use.userCount > use.users.count {

@@ -16,7 +16,7 @@ struct Deprecation: Sendable {
     static let all: [Deprecation] = [
         Deprecation(
             name: "transient_nonexcl_queues", phase: "permitted_by_default",
-            advice: "Make such queues durable, with x-expires if they are temporary, or exclusive.",
+            advice: "Make such queues exclusive, or durable (with x-expires if they are temporary).",
             isCheckedByBroker: true, lists: [.queues]
         ) { search in
             search.queues.filter { $0.durable == false && $0.exclusive != true }.map {
@@ -49,7 +49,7 @@ struct Deprecation: Sendable {
         },
         Deprecation(
             name: "management_metrics_collection", phase: "permitted_by_default",
-            advice: "The rates of the web page and of this console come from it. Monitor with Prometheus too."),
+            advice: "The management UI and this console get their rates from it. Monitor with Prometheus too."),
         Deprecation(
             name: "amqp_address_v1", phase: "denied_by_default",
             advice: "AMQP 1.0 clients must use the addresses /queues/NAME and /exchanges/NAME/KEY."),
@@ -101,7 +101,7 @@ struct DeprecationSearch {
             } else if !page.isWhole {
                 gaps[list] = "only \(channels.count) of \(page.totalCount.grouped) channels were searched"
             } else if try await endpoint.capabilities().user?.has(.monitoring) == false {
-                gaps[list] = "the channels of other users need the tag monitoring"
+                gaps[list] = "listing other users' channels requires the monitoring tag"
             }
         case .nodes:
             // A Warren without a data directory reports the type "ram" too, which is not RabbitMQ's feature.

@@ -8,7 +8,7 @@ enum FeatureFlagRows {
             "STABILITY", 12, 1, "required: always on; stable: enable it before an upgrade; experimental: for tests",
             \.stability
         ).field("stability", "required, stable or experimental"),
-        .text("PROVIDED BY", 16, 2, "rabbit, or the plugin that has it", \.providedBy).field("provider")
+        .text("PROVIDED BY", 16, 2, "rabbit, or the plugin that provides it", \.providedBy).field("provider")
             .wider((110, 26)).styled(.dim),
         .text("DESCRIPTION", 30, 3, "what it does", \.summary).wider((150, 64)).styled(.dim),
     ]
@@ -28,7 +28,7 @@ extension FeatureFlag {
     fileprivate var words: String {
         switch state {
         case "enabled": "enabled."
-        case "disabled" where isExperimental: "disabled and experimental; no upgrade needs it."
+        case "disabled" where isExperimental: "disabled and experimental; no upgrade requires it."
         case "disabled": "disabled. Enable it before an upgrade: a later version may not start without it."
         case "state_changing": "being enabled."
         default: "not all nodes have it. Upgrade them, then enable it."

@@ -50,7 +50,7 @@ extension Precondition {
 extension Action {
     static let enableFlag = Action(
         name: "enable-flag", defaultKeys: ["c"], label: "enable",
-        description: "enable the feature flag on all nodes, for good",
+        description: "enable the feature flag on all nodes, permanently",
         group: .change, isDangerous: true, needsSelection: true,
         needs: [.featureFlags, .tag(.administrator), .disabledFlag], footerRank: 2, naming: .target,
         run: { state in state.act(on: state.list.target) { [.confirm(.enableFlag($0.id.name))] } })
@@ -112,7 +112,7 @@ extension FeatureFlag {
     fileprivate var enableRefusal: String? {
         switch state {
         case "disabled": nil
-        case "enabled": "\(name) is enabled already, and no flag can be disabled"
+        case "enabled": "\(name) is already enabled, and flags cannot be disabled"
         case "state_changing": "\(name) is being enabled"
         default: "not all nodes have \(name); upgrade them first"
         }

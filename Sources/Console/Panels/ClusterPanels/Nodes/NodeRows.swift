@@ -135,7 +135,7 @@ package enum NodeWords {
             return "cut off: it \(context.evidence(of: node.name) ?? "does not reach the others")."
         case .cutOff:
             return
-                "cut off\(context.partition.map { " (partition: \($0))" } ?? ""): its clients wait, and get no confirms."
+                "cut off\(context.partition.map { " (partition: \($0))" } ?? ""): its clients wait and get no confirms."
         default: break
         }
         if let links = context.faultyLinks(of: node.name), !links.isEmpty {
@@ -153,7 +153,7 @@ package enum NodeWords {
             return "memory is at \(Figures.percent(share)) % of the limit at which publishers are blocked."
         }
         if context.state(of: node) == .draining {
-            return "in maintenance: it takes no clients, and its quorum members are stopped."
+            return "in maintenance: it accepts no clients, and its quorum members are stopped."
         }
         if let evidence = context.evidence(of: node.name) { return "up: it \(evidence)." }
         return node.hasFigures ? "up, no alarm." : "up; the broker has reported no statistics."

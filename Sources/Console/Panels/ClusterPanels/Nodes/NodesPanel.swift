@@ -23,23 +23,26 @@ package struct NodesPanel: ListPanel {
     }
 
     package static func charts(_ ref: ObjectRef, _ monitor: MonitorState) -> [TimeChart] {
-        [TimeChart(subject: .node(ref.id.name), [memory(of: ref.id.name, titled: "Memory", monitor)])]
+        [TimeChart("Memory", subject: .node(ref.id.name), [memory(of: ref.id.name, titled: "memory", .meter, monitor)])]
     }
 
     /// The memory of every node stands on one scale, so that the odd one shows.
     package static func preview(_ ref: ObjectRef, _ state: any PanelContext) -> Preview {
         let names = state.nodeNames
-        let series = state.list.rows.map {
-            memory(of: $0.ref.name, titled: names.fit($0.ref.name, 0) + " memory", state.monitor)
+        let series = state.list.rows.prefix(ThemeRole.series.count).enumerated().map {
+            memory(of: $1.ref.name, titled: names.fit($1.ref.name, 0), ThemeRole.series[$0], state.monitor)
         }
-        return Preview(detail: detail(ref, state), charts: [TimeChart(series)], aside: NodeLinksView.aside(state))
+        return Preview(
+            detail: detail(ref, state), charts: [TimeChart("Memory", series)], aside: NodeLinksView.aside(state))
     }
 
     package static func relatedObjects(_ ref: ObjectRef, _ state: any PanelContext) -> RelatedObjects {
         .queues("Queues led by \(ref.name)", state) { ($0.leader ?? $0.node) == ref.id.name }
     }
 
-    private static func memory(of node: String, titled title: String, _ monitor: MonitorState) -> TimeChart.Series {
-        TimeChart.Series(title, .meter, monitor.history.object(.node(node)), at: \.time, \.level, .bytes)
+    private static func memory(of node: String, titled title: String, _ role: ThemeRole, _ monitor: MonitorState)
+        -> TimeChart.Series
+    {
+        TimeChart.Series(title, role, monitor.history.object(.node(node)), at: \.time, \.level, .bytes)
     }
 }

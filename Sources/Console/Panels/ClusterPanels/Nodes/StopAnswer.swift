@@ -26,7 +26,7 @@ package struct StopAnswer: Sendable {
         }
         if impact.stopsCluster, let returning, !returning.isServing {
             (word, reason, role) = (
-                "wait", "the cluster would have no majority, until \(returning.name) serves", .warning
+                "wait", "the cluster would have no majority until \(returning.name) is serving", .warning
             )
         } else if impact.stopsCluster {
             (word, reason, role) = ("no", "the cluster would lose its majority", .critical)
@@ -41,7 +41,7 @@ package struct StopAnswer: Sendable {
             (word, role) = ("\(Figures.count(stopped.count)) unavailable", .warning)
             reason =
                 "\(ClusterSnapshot.list(impact.unavailable)) would be unavailable until it is back"
-                + (lost.isEmpty ? "" : "; \(ClusterSnapshot.list(lost)) would be lost for not being durable")
+                + (lost.isEmpty ? "" : "; \(ClusterSnapshot.list(lost)) would be lost (not durable)")
         } else {
             (word, reason, role) = ("yes", "no queue would stop", .good)
         }

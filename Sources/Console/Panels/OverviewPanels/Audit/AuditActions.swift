@@ -3,7 +3,7 @@ import WarrenChanges
 
 extension Action {
     static let fix = Action(
-        name: "fix", defaultKeys: ["f"], label: "fix", description: "make the change that closes the path",
+        name: "fix", defaultKeys: ["f"], label: "fix", description: "apply the change that prevents this loss",
         group: .change, isDangerous: true, needsSelection: true, needs: [.selectedFinding, .changeByKey], footerRank: 2,
         run: { state in
             state.act(on: state.targetFinding) { [.confirm($0.changes == [.spreadLeaders] ? .rebalance : .fix($0))] }
@@ -17,12 +17,12 @@ extension Action {
 
 extension Precondition {
     fileprivate static let selectedFinding = Precondition { state in
-        state.list.target != nil && state.targetFinding == nil ? "this row is no finding" : nil
+        state.list.target != nil && state.targetFinding == nil ? "this row is not a finding" : nil
     }
 
     fileprivate static let changeByKey = Precondition { state in
         guard let finding = state.targetFinding else { return nil }
-        if finding.changes.isEmpty { return "no key can do it. \(finding.remedy)" }
+        if finding.changes.isEmpty { return "the console cannot fix this. \(finding.remedy)" }
         return finding.changes.lazy.compactMap { Precondition.tag($0.tag).refusal(state) }.first
     }
 }

@@ -72,7 +72,7 @@ package struct AuditPanel: ListPanel {
 
 private let auditColumns: [Column<AuditResults.Item>] = [
     .searched(\.ref.name),
-    .name("OBJECT", 21, "the queue, exchange, client or node that has the weakness", \.title),
+    .name("OBJECT", 21, "the queue, exchange, client or node that has the weakness", \.title).keptWhole,
     .text("GRADE", 5, 2, "of the queue: A no finding, B notes, C a warning, D several, F critical", \.grade?.rawValue)
         .field("grade", "the grade of its queue, A to F").styled { $0.grade?.role ?? .dim },
     .count(
@@ -81,11 +81,11 @@ private let auditColumns: [Column<AuditResults.Item>] = [
     ).aligned(right: false).written(\.level.word).styled(\.level.role),
     .field("severity", "critical, warning or note", text: \.finding?.severity.rawValue),
     .text("RULE", 28, 0, "the kind of weakness; warren audit --list-rules explains each", \.finding?.rule.rawValue)
-        .field("rule", "the rule that has found it").written { $0.finding?.rule.rawValue ?? "" },
+        .field("rule", "the rule that found it").written { $0.finding?.rule.rawValue ?? "" },
     .text("FIX", 3, 1, "yes: the console can make the change; otherwise a client must change") {
         $0.hasFix ? "yes" : ""
     }.styled(.key),
-    .field("fix", "whether a key makes the change", flag: \.hasFix),
+    .field("fix", "whether the console can fix it", flag: \.hasFix),
     .text("VHOST", 8, 3, "the vhost it is in", \.ref.id.vhost).field("vhost", "its vhost").from(100),
     .text("WHAT IS LOST", 60, 4, "what is lost, and when", \.words).from(150).wider((200, 110))
         .drawn { TextWidth.cutEnd($0.words, $1) }.styled(.dim),
@@ -124,7 +124,7 @@ extension AuditResults.Item {
         switch content {
         case .finding(let finding): finding.loss
         case .remark(let text, _): text
-        case .safe: "No rule finds a path on which this queue loses messages."
+        case .safe: "No rule found a way for this queue to lose messages."
         }
     }
 }

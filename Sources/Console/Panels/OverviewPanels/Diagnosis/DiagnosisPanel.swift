@@ -35,7 +35,7 @@ package struct DiagnosisPanel: ListPanel {
         guard remedies.contains(action) else { return nil }
         let helps = state.selectedProblem?.remedies.contains { $0.action?.action == action } == true
         return helps && (action != .closeConnection || !state.clientsAtFault.isEmpty)
-            ? nil : "that is no remedy for this problem"
+            ? nil : "that action does not fix this problem"
     }
 
     package mutating func perform(_ action: Action, _ state: any PanelContext) -> [PanelEffect]? {
@@ -95,11 +95,12 @@ private struct ListedProblem: Sendable, Encodable {
 
 private let problemColumns: [Column<ListedProblem>] = [
     .searched(\.name),
-    .name("OBJECT", 21, "what has the problem; └ marks an effect of the cause above", \.name).field("name", "its name"),
+    .name("OBJECT", 21, "the affected object; └ marks an effect of the problem above", \.name).field("name", "its name")
+        .keptWhole,
     .count("SEVERITY", 9, 0, "critical: messages are being lost or the service is down; info: no alarm", \.place)
         .aligned(right: false).written(\.level).styled(\.role),
     .field("severity", "critical, warning, info, muted or unknown", text: \.level),
-    .text("FOR", 5, 2, "how long it has lasted; > at least", \.age).aligned(right: true).styled(.dim),
+    .text("FOR", 5, 2, "how long it has lasted; > means at least", \.age).aligned(right: true).styled(.dim),
     .text("WHAT IS WRONG", 34, 1, "the problem in one line", \.words).wider((96, 50), (116, 64), (196, 104))
         .drawn { TextWidth.cutEnd($0.words, $1) },
     .text("VHOST", 10, 3, "the vhost it is in", \.vhost).field("vhost").from(136).styled(.dim),

@@ -4,7 +4,7 @@ import WarrenReports
 extension Action {
     private static let muteTimes: [(text: String, seconds: Double?)] = [
         ("for 1 hour", 3_600), ("for 8 hours", 8 * 3_600), ("for 1 day", 86_400), ("for 1 week", 7 * 86_400),
-        ("for good", nil),
+        ("permanently", nil),
     ]
 
     package static let mute = Action(
@@ -13,8 +13,8 @@ extension Action {
         needs: [
             Precondition { state in
                 guard let problem = state.selectedProblem?.problem else { return "no problem is selected" }
-                if state.showsPast { return "the screen shows the past" }
-                return state.muting.isConfigured(problem) ? "lossy_queues of this context mutes it" : nil
+                if state.showsPast { return "you are viewing past data" }
+                return state.muting.isConfigured(problem) ? "it is muted by this context's lossy_queues" : nil
             }
         ], footerRank: 5,
         run: { state in state.act(on: state.selectedProblem) { toggleMute(of: $0, state) } })

@@ -15,7 +15,7 @@ struct WhyView {
         guard let line = state.problem(at: ref) else {
             guard let gap = state.verdict.notChecked.first(where: { $0.ref == ref }) else { return nil }
             box = TitledBox("Not checked: \(gap.subject)", isFocused: true)
-            add("\(gap.reason.capitalizedFirst). A problem there would not show.")
+            add("\(gap.reason.capitalizedFirst). A problem there would go unnoticed.")
             return
         }
         let (problem, cause) = (line.problem, line.problem.cause)
@@ -45,7 +45,7 @@ struct WhyView {
         for remedy in line.remedies { add(remedy.text, key: remedy.action?.action) }
         let end = state.muting.end(of: problem).map {
             $0.isFinite
-                ? "until \(state.clock.dayAndTime($0))" : "for good"
+                ? "until \(state.clock.dayAndTime($0))" : "permanently"
         }
         add(
             end.map { "Unmute this problem; it is muted \($0)." } ?? "Mute this problem, unless it gets worse.",
@@ -86,15 +86,18 @@ struct WhyView {
         ObjectDetailView.draw(
             detail, [top..<detail.lines.count], selected: selected, state, in: TitledBox.inside(area), &canvas)
         guard let chart, chartHeight > 0 else { return }
-        let scale = FilledChart.roundTop(of: chart.values)
-        let frame = TitledBox(chart.figure.rawValue.capitalizedFirst, count: "0–" + Figures.scale(scale))
-        canvas.draw(frame, in: Rect(column: 0, row: area.rows, columns: area.columns, rows: chartHeight)) { canvas in
-            let (width, axis) = (canvas.size.columns, canvas.size.rows - 1)
-            let values = (0..<width).map { chart.values.isEmpty ? nil : chart.values[$0 * chart.values.count / width] }
-            FilledChart(values, chart.figure.role, top: scale).draw(in: Rect(canvas.size).top(axis), &canvas)
-            canvas.put(state.clock.time(state.monitor.wallClock + chart.start), .dim, column: 0, row: axis)
-            canvas.put(state.clock.time(state.monitor.wallClock + chart.end), .dim, endingAt: width, row: axis)
+        let isRate = [.acks, .publishes, .unroutable, .losses, .redeliveries].contains(chart.figure)
+        let line = Plot.Line(chart.figure.rawValue, chart.values.last ?? nil, chart.figure.role) { count in
+            (0..<count).map { chart.values.isEmpty ? nil : chart.values[$0 * chart.values.count / count] }
         }
+        // The chart has a span of its own, so the ages on the axis are shares of that.
+        let axis = TimeAxis(span: .minute, marks: []) {
+            state.clock.time(
+                state.monitor.wallClock + chart.end - (chart.end - chart.start) * ($0 / ChartSpan.minute.length))
+        }
+        let plot = Plot([line], isRate ? .perSecond : .count)
+        let below = Rect(column: 0, row: area.rows, columns: area.columns, rows: plot.isConstant ? 3 : chartHeight)
+        canvas.draw(TitledBox("History"), in: below) { plot.draw(in: Rect($0.size), axis: axis, &$0) }
     }
 }
 

@@ -44,7 +44,7 @@ extension Mutation {
                 BlastRadius { _ in
                     [
                         "It declares queues, exchanges and policies named warren.drill.*, and deletes them afterwards.",
-                        "It may load the broker fully for some seconds. No node is crashed.",
+                        "It may put the broker under full load for a few seconds. No node is crashed.",
                     ]
                 }
             },

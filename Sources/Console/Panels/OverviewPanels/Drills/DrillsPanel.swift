@@ -28,7 +28,7 @@ package struct DrillsPanel: ListPanel, BackgroundPanel {
         let line = "\(name) runs on \(isHere ? "this broker" : "a throw-away cluster")  \(stops)"
         return Activity(
             line: state.drills.isStopping ? "\(name): cleaning up" : line,
-            onSwitch: .refuses(reason: "a drill runs; \(stops)"),
+            onSwitch: .refuses(reason: "a drill is running; \(stops)"),
             stop: [change { $0.reports.isStopping = true }, .stop(.drill)])
     }
 
@@ -80,7 +80,7 @@ private let drillColumns: [Column<DrillReports.Entry>] = [
     .text("RAN ON", 11, 1, "this broker, or a throw-away cluster") {
         $0.report == nil ? "" : $0.isHere ? "this broker" : "throw-away"
     },
-    .text("CLAIM", 60, 3, "what it puts to the test", \.drill.claim).styled(.dim),
+    .text("CLAIM", 60, 3, "what it tests", \.drill.claim).styled(.dim),
 ]
 
 extension DrillReport.Verdict {

@@ -101,7 +101,7 @@ package struct EventsPanel: ListPanel, BackgroundPanel {
         }
         let count = dropped + events.count
         if seenAt == nil {
-            let text = "began to watch \(monitor.capabilities?.productTitle ?? monitor.endpoint)"
+            let text = "started watching \(monitor.capabilities?.productTitle ?? monitor.endpoint)"
             add([LoggedEvent(time: state.wallTime, kind: .console, level: .plain, subject: "console", text: text)])
         }
         seenAt = monitor.time

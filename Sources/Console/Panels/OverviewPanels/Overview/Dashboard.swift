@@ -19,8 +19,18 @@ struct Dashboard: Sendable {
     }
 
     /// The worst first, then the busiest, then the fullest.
-    private(set) var queues: [QueueRow] = [] { didSet { queueTargets = queues.map { .queue($0.id) } } }
+    private(set) var queues: [QueueRow] = [] {
+        didSet {
+            (queueTargets, longestName) = (
+                queues.map { .queue($0.id) },
+                queues.filter { $0.purpose != .delay && ($0.queue.messages != 0 || $0.queue.consumers != 0) }.widest(
+                    \.id.name)
+            )
+        }
+    }
     private(set) var queueTargets: [ObjectRef] = []
+    /// Of the queues that are in use. Retry queues have the longest names, and do not count.
+    private(set) var longestName = 0
     /// The queues whose consumers may hold deliveries: the stuck ones first, then those nearest to their prefetch.
     private(set) var unacked: [QueueRow] = []
     /// The exchanges that have traffic or bindings: those that reach no queue first, then the busiest.

@@ -9,6 +9,8 @@ package struct DashboardLayout {
     private static let frame = 2
     /// The fewest rows for a box that only a large screen has.
     private static let minExtra = 4
+    /// The fewest columns for the box beside the queues.
+    private static let minSide = 28
 
     /// The boxes on the screen.
     private(set) var areas: [DashboardBox: Rect] = [:]
@@ -18,8 +20,8 @@ package struct DashboardLayout {
     /// Whether the first row has the totals, because the box of messages is not on the screen.
     private(set) var hasTotalsLine = false
 
-    /// `wanted` gives the number of rows that show all that a box has.
-    init(_ size: Size, focus: DashboardBox, wanted: (DashboardBox) -> Int) {
+    /// `wanted` gives the number of rows that show all that a box has, and `queuesWidth` the columns that show the queues' names.
+    init(_ size: Size, focus: DashboardBox, queuesWidth: Int = 0, wanted: (DashboardBox) -> Int) {
         if size.columns < Self.full.columns || size.rows < Self.full.rows {
             stack(size, focus: focus, wanted: wanted)
             return
@@ -27,7 +29,7 @@ package struct DashboardLayout {
         let (width, height) = (size.columns, size.rows)
         let nodes = Self.frame + min(wanted(.nodes), height < 26 ? 1 : height / 7)
         let leastTop = height < 22 ? 4 : max(5, height / 4)
-        let problems = Self.frame + min(wanted(.attention), max(4, height / 5), height - nodes - leastTop - 8)
+        let problems = Self.frame + min(wanted(.attention), max(4, height / 4), height - nodes - leastTop - 8)
         let rest = height - nodes - problems
         let (queues, exchanges) = (Self.frame + wanted(.queues), Self.frame + wanted(.exchanges))
         var top = max(leastTop, min(height / 3, rest - max(queues, exchanges)))
@@ -45,11 +47,14 @@ package struct DashboardLayout {
         areas[.attention] = Rect(column: 0, row: top, columns: width, rows: problems)
         areas[.nodes] = Rect(column: 0, row: height - nodes, columns: width, rows: nodes)
 
-        let split = width < 100 ? width - side : width * 64 / 100
+        // The queues' names get the room first. Without room for both, the exchanges are shown only while they have the focus.
+        let wantedSplit = max(width < 100 ? width - side : width * 64 / 100, queuesWidth)
+        let split = width - wantedSplit >= Self.minSide ? wantedSplit : focus == .exchanges ? width - side : width
         var left = Rect(column: 0, row: top + problems, columns: split, rows: middle)
         // An empty list has nothing to chart, so it keeps the rows.
         areas[.queues] = Self.take(wanted(.queues) > 1 ? queues : middle, from: &left)
         queueCharts = left.rows > 0 ? left : nil
+        guard split < width else { return }
         var right = Rect(column: split, row: top + problems, columns: width - split, rows: middle)
         areas[.exchanges] = Self.take(wanted(.exchanges) > 1 ? exchanges : middle, from: &right)
         if right.rows > 0, wanted(.clients) > 1 {

@@ -16,7 +16,6 @@ package struct OverviewPanel: BackgroundPanel {
 
     var dashboard = Dashboard()
     var traffic = TrafficLog()
-    package var span = TrafficLog.Span.minute
     var ranking = QueueRanking()
     /// The box and the rows that the user has chosen.
     private var chosenBox: DashboardBox?
@@ -76,7 +75,7 @@ package struct OverviewPanel: BackgroundPanel {
     package mutating func afterAnswer(_ state: any PanelContext, hasSameLists: Bool) {
         if state.showsPast, state.isReplay { traffic = TrafficLog() }
         if !state.showsPast || state.isReplay {
-            traffic.record(state.monitor, waiting: ConfirmSummary(state.monitor)?.waiting)
+            traffic.record(state.monitor)
         }
         guard state.panel == .overview, !hasSameLists else { return }
         let (old, rows) = (dashboard, state.loadedQueues)
@@ -108,7 +107,9 @@ package struct OverviewPanel: BackgroundPanel {
     }
 
     package static func layout(_ state: any PanelContext, focus: DashboardBox) -> DashboardLayout {
-        DashboardLayout(state.panelSize, focus: focus) { $0.view(state).wantedRows }
+        DashboardLayout(state.panelSize, focus: focus, queuesWidth: QueuesBox(state).wantedColumns) {
+            $0.view(state).wantedRows
+        }
     }
 
     /// The selected row of a box; by default the first.
@@ -131,9 +132,9 @@ package struct OverviewPanel: BackgroundPanel {
         if action == .closeConnection, !state.clientsAtFault.isEmpty { return nil }
         guard let kinds = rowActions.first(where: { $0.0 == action })?.1 else { return nil }
         guard let ref = target(state), kinds.contains(ref.panel) else {
-            if action == .closeConnection { return "no client is selected, and none is at fault here" }
+            if action == .closeConnection { return "no client is selected, and no client is causing a problem" }
             let box = kinds[0] == .nodes ? "Nodes" : "Queues"
-            return "no \(kinds[0].noun ?? "row") is selected; \(state.keyName(of: .nextBox)) leads to the box \(box)"
+            return "no \(kinds[0].noun ?? "row") is selected; \(state.keyName(of: .nextBox)) moves to the \(box) box"
         }
         return nil
     }
@@ -189,14 +190,19 @@ package struct OverviewPanel: BackgroundPanel {
         }
         if let area = layout.queueCharts {
             let selected = target(state).flatMap { $0.panel == .queues ? $0 : nil } ?? selection(in: .queues, state)
-            SelectionCharts.draw(queue: selected?.id, state, in: area, &canvas)
+            drawCharts(of: selected, state, in: area, &canvas)
         }
         if let area = layout.exchangeCharts {
-            SelectionCharts.draw(exchange: selection(in: .exchanges, state)?.id, state, in: area, &canvas)
+            drawCharts(of: selection(in: .exchanges, state), state, in: area, &canvas)
         }
-        for case let area? in [layout.queueCharts, layout.exchangeCharts] where state.showsOldFigures {
-            canvas.restyle(TitledBox.inside(area), .stale)
-        }
+    }
+
+    /// The selected queue or exchange, in the rows that the list above does not need.
+    private static func drawCharts(of ref: ObjectRef?, _ state: any PanelContext, in area: Rect, _ canvas: inout Canvas)
+    {
+        guard let ref else { return }
+        canvas.put(TextWidth.cutMiddle(ref.name, area.columns - 4), .header, column: area.column + 2, row: area.row)
+        TimeChart.draw(state.charts(of: ref), state, in: area.below(1), &canvas)
     }
 
     private static func draw(
@@ -217,7 +223,7 @@ package struct OverviewPanel: BackgroundPanel {
         canvas.draw { frame in
             for column in line.column..<line.endColumn {
                 // A reversed sparkline would show what is missing.
-                let isChart = ("▁"..."█").contains(frame[column, line.row].text)
+                let isChart = ("\u{2801}"..."\u{28FF}").contains(frame[column, line.row].text)
                 frame.restyle(Rect(column: column, row: line.row, columns: 1, rows: 1)) {
                     $0 = $0.on(look.background).adding(isChart ? [] : look.attributes.intersection(.reverse))
                 }
@@ -239,11 +245,6 @@ extension Action {
         group: .move,
         run: { OverviewPanel.turn(-1, $0) })
 
-    static let chartSpan = Action(
-        name: "span", defaultKeys: ["t"], label: "span",
-        description: "charts over 1 minute, 10 minutes or 1 hour",
-        group: .view, footerRank: 6,
-        run: { _ in [OverviewPanel.change { $0.span = $0.span.next }] })
 }
 
 extension PanelContext {

@@ -121,7 +121,7 @@ extension BlastRadius {
             ]
             if let rate = exchange?.publishIn?.rate, rate > 0 {
                 sentences.append(
-                    "\(Figures.rate(rate))/s are published to it: the publishers' channels will be closed.")
+                    "\(Figures.rate(rate))/s are published to it. The publishers' channels will be closed.")
             }
             return sentences
         }
@@ -140,7 +140,7 @@ extension Form {
             ], at: now
         ) { fields throws(Problem) in
             try check(name: fields[.name].text, field: .name, what: "an exchange")
-            if fields[.vhost].text.isEmpty { throw Problem(.vhost, "a vhost is needed; the default one is \"/\"") }
+            if fields[.vhost].text.isEmpty { throw Problem(.vhost, "a vhost is required; the default one is \"/\"") }
             var arguments = try arguments(fields[.arguments].text, field: .arguments, known: .exchangeArguments)
             if !fields[.alternate].text.isEmpty { arguments["alternate-exchange"] = .string(fields[.alternate].text) }
             return .declareExchange(
@@ -162,7 +162,7 @@ extension Form {
                     ? .text(.routingKey, key).completing(.queues(in: exchange.vhost)) : .text(.routingKey, key),
                 .lines(.body, earlier: bodies), .flag(.persistent, true),
                 .suggestion(.contentType, "text/plain").completing(.fixed(["application/json", "text/plain"])),
-                .text(.headers).hint("name=value pairs with spaces between them"),
+                .text(.headers).hint("name=value pairs, separated by spaces"),
             ], at: now
         ) { fields throws(Problem) in
             try check(key: fields[.routingKey].text, field: .routingKey)

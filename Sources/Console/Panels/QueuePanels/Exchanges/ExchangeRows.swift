@@ -3,7 +3,8 @@ enum ExchangeRows {
     static let columns: [Column<ExchangeInfo>] = [
         .field("name", "the exchange's full name", text: \.name).searched,
         .field("vhost", "the vhost it is in", text: \.vhost),
-        .name("EXCHANGE", 20, "the exchange's name; the default one has none") { ObjectRef.exchange($0.id).name },
+        .name("EXCHANGE", 20, "the exchange's name; the default one has none") { ObjectRef.exchange($0.id).name }
+            .keptWhole,
         .text("TYPE", 8, 0, "how it routes: direct, fanout, topic, headers, or a plugin's type", \.type)
             .field("type", "direct, fanout, topic, headers …"),
         .text("FEAT", 6, 3, "D durable, A auto-delete, I internal, AE alternate exchange, + other arguments", features)
@@ -28,8 +29,10 @@ enum ExchangeRows {
 
     static func row(_ exchange: ExchangeInfo, showsVhost: Bool) -> Row<ExchangeInfo> {
         let ref = ObjectRef.exchange(exchange.id)
-        return Row(
-            ref, exchange, showsVhost: showsVhost, words: "\(ref.name): \(words(exchange))")
+        var row = Row(ref, exchange, showsVhost: showsVhost, words: "\(ref.name): \(words(exchange))")
+        // Every vhost has the same seven, which would fill the screen.
+        row.comesLast = showsVhost && (exchange.name.isEmpty || exchange.name.hasPrefix("amq."))
+        return row
     }
 
     /// RabbitMQ gives no statistics before the first message.

@@ -1,15 +1,19 @@
+import WarrenTopology
+
 /// Every exchange, and the tree of their bindings.
 package struct ExchangesPanel: ListPanel {
     package static let title = PanelTitle(tab: "Exchanges", key: "3", summary: "every exchange")
     package static let polls: Set<Resource> = [.list(.exchanges)]
     package static let actions = PanelActions(
-        both: [.tree, .tail, .deleteExchange, .bind, .publish], list: [.declareExchange], detail: [.unbind])
+        both: [.tree, .testRoute, .tail, .deleteExchange, .bind, .publish], list: [.declareExchange], detail: [.unbind])
 
     package static let listing = Listing(
         ExchangeRows.columns, items: { $0.monitor.exchanges }, ref: { .exchange($0.id) },
         unlisted: { .exchange($0) },
         rows: { exchanges, state in exchanges.map { ExchangeRows.row($0, showsVhost: state.monitor.showsVhost) } })
 
+    /// What the open route tester has read; nil until it has arrived.
+    var topology: (vhost: String, result: Result<VhostTopology, EndpointError>)?
     /// The bodies that were published last, the newest first.
     private(set) var publishedBodies: [String] = []
 
@@ -43,10 +47,11 @@ package struct ExchangesPanel: ListPanel {
         let points = monitor.history.object(.exchange(ref.id))
         return [
             TimeChart(
+                "Messages",
                 subject: .exchange(ref.id),
                 [
-                    TimeChart.Series("In", .publish, points, at: \.time, \.incoming),
-                    TimeChart.Series("To queues", .deliver, points, at: \.time, \.outgoing),
+                    .init("in", .publish, points, at: \.time, \.incoming),
+                    .init("to queues", .deliver, points, at: \.time, \.outgoing),
                 ])
         ]
     }

@@ -21,14 +21,14 @@ extension Action {
             if !feed.isInGroups { feed.log.move(by: 1) }
         })
 
-    static let markMessages = Action(
+    package static let markMessages = Action(
         name: "mark-messages", defaultKeys: ["*"], label: "mark all", description: "mark every message that is listed",
         group: .list, needsSelection: true,
         run: MessageFeed.changing { $0.log.toggleMarks($0.log.rows) })
 
     static let switchToGroups = Action(
         name: "groups", defaultKeys: [.tab], label: "groups",
-        description: "go to the largest group, to act on a whole one, and back",
+        description: "switch between the groups and the messages, to act on a whole group",
         group: .move, needsSelection: true, needs: [.shownGroups], footerRank: 1,
         run: MessageFeed.changing { feed in
             feed.isInGroups.toggle()
@@ -80,7 +80,7 @@ extension Action {
         run: { state in
             guard let feed = state.feed, let entry = feed.chosen.first else { return [] }
             guard let text = ShownBody.text(entry.message.body[...], isCut: false) else {
-                return [.refuse("edit: the body is no text; save the message, and restore a changed file")]
+                return [.refuse("edit: the body is not text; save the message, and restore a changed file")]
             }
             let draft =
                 feed.draft.flatMap { $0.number == entry.number ? $0 : nil } ?? (
@@ -98,7 +98,7 @@ extension Action {
         run: { state in
             guard let body = state.feed?.log.selected.map({ ShownBody($0.message) }) else { return [] }
             guard !body.isCut, let text = body.text else {
-                return [.refuse("copy: the body is \(body.isCut ? "too long" : "no text"); save the message")]
+                return [.refuse("copy: the body is \(body.isCut ? "too long" : "not text"); save the message")]
             }
             return [.copy(text)]
         })
@@ -113,6 +113,8 @@ package struct MessageChoice: Sendable {
     let holder: Ticket?
     /// "41 messages: rejected from orders.eu".
     package let words: String
+    /// The file that they were read from, if any.
+    var file: String?
 
     package func order(to target: MoveOrder.Target, keeps: Bool, body: [UInt8]? = nil) -> MoveOrder {
         MoveOrder(from: from, source: .listed(messages), to: target, count: messages.count, keeps: keeps, body: body)
@@ -136,10 +138,12 @@ extension MessageFeed {
         let groups = Set(chosen.map(\.group))
         let kind = groups.count == 1 ? TextWidth.cutEnd(chosen[0].group.prefix(500), 120) : "\(groups.count) groups"
         let count =
-            chosen.count == 1 ? "Message \((chosen[0].number + 1).grouped)" : Figures.messages(chosen.count)
+            chosen.count == 1
+            ? (file == nil ? "Message \((chosen[0].number + 1).grouped)" : "Line \(chosen[0].message.offset ?? 0)")
+            : Figures.messages(chosen.count)
         return MessageChoice(
             messages: chosen.map(\.message), from: order.target, holder: isHolding ? ticket : nil,
-            words: "\(count): \(kind).")
+            words: "\(count): \(kind).", file: file)
     }
 }
 
@@ -156,14 +160,14 @@ extension PanelContext {
 extension Precondition {
     fileprivate static let shownGroups = Precondition {
         $0.isMessageOpen
-            ? "a message is open" : $0.messagesLayout.groups == nil ? "the screen is too low for groups" : nil
+            ? "a message is open" : $0.messagesLayout.groups == nil ? "the window is too short to show groups" : nil
     }
 
     fileprivate static let wholeMessages = Precondition { state in
         guard let feed = state.feed else { return nil }
         if feed.withoutAMQP != nil { return "without AMQP the messages can only be viewed" }
         if feed.isHolding, feed.hold?.isReading != false { return "wait, the queue is still being read" }
-        return !feed.isQueue && feed.chosen.contains(where: \.message.isCut) ? "only a part of a body was kept" : nil
+        return !feed.isQueue && feed.chosen.contains(where: \.message.isCut) ? "a message body was truncated" : nil
     }
 
     fileprivate static let heldMessages = Precondition { state in
@@ -175,7 +179,7 @@ extension Precondition {
 
     fileprivate static let oneMessage = Precondition { state in
         guard let feed = state.feed, feed.openAt == nil, feed.isInGroups || feed.log.marks.count > 1 else { return nil }
-        return "one message is edited at a time"
+        return "only one message can be edited at a time"
     }
 }
 
@@ -254,7 +258,7 @@ extension Mutation {
         var drop = move(choice.order(to: .nowhere, keeps: false), heldBy: choice.holder)
         drop.readBlastRadius = { _ in
             BlastRadius(lostMessages: choice.messages.count) { _ in
-                [choice.words, "Deleted for good, and not dead-lettered. The other messages stay."]
+                [choice.words, "They are deleted permanently, not dead-lettered. The other messages stay."]
             }
         }
         return drop

@@ -20,6 +20,7 @@ package struct MessageFeed: Sendable {
     package var log: MessageLog
     var tail: TailStatus?
     package var hold: HoldStatus?
+    package var search: SearchStatus?
     /// Set if the queue is read only to send its messages back.
     package var sendBack: SendBack?
     /// Why a queue was read through the management API; nil if it was read over AMQP.
@@ -47,7 +48,7 @@ package struct MessageFeed: Sendable {
         let follows =
             switch order {
             case .tail, .stream(_, .last), .stream(_, .next): true
-            case .stream, .queue: false
+            case .stream, .queue, .file: false
             }
         let forgets = if case .queue = order { false } else { true }
         log = MessageLog(follows: follows, forgets: forgets, filter: filter)
@@ -59,8 +60,14 @@ package struct MessageFeed: Sendable {
 
     package var isQueue: Bool { if case .queue = order { true } else { false } }
 
+    /// The path of the file that is read; nil for any other reading.
+    package var file: String? { if case .file(let path, _, _) = order { path } else { nil } }
+
     /// Whether messages of a queue are held, or are about to be.
     package var isHolding: Bool { isQueue && isActive }
+
+    /// Whether the queue has more messages than were read.
+    var hasUnread: Bool { isHolding && hold?.isReading == false && hold?.waiting ?? 0 > 0 }
 
     package mutating func receive(_ messages: [ReadMessage], _ status: TailStatus?) {
         (phase, tail) = (.running, status)
@@ -87,12 +94,14 @@ extension MessageFeed {
         case .tail(let order): "tail of \(order.exchange.name)" + (order.key.isEmpty ? "" : ", key \(order.key)")
         case .stream(let id, _): "stream \(id.name)" + (offsets.map { ", offsets \($0.first) to \($0.latest)" } ?? "")
         case .queue(let id, _, _): "queue \(id.name)"
+        case .file(let path, _, _): "file " + path.split(separator: "/").suffix(1).joined()
         }
     }
 
     /// What has arrived and what has not.
     package var figures: [(text: String, role: ThemeRole)] {
         var parts: [(String, ThemeRole)] = [("\(log.received.grouped) \(isQueue ? "read" : "received")", .text)]
+        if let search { parts = [("\(search.searched.grouped) searched", .text)] }
         if isQueue, log.kept < log.received {
             parts.append(("\((log.received - log.kept).grouped) removed", .text))
         }
@@ -107,7 +116,7 @@ extension MessageFeed {
         if !log.filter.text.isEmpty {
             parts.append(("\(log.rows.count.grouped) match /\(log.filter.text)", .key))
         }
-        if isActive, let tail, tail.waiting > 0 { parts.append(("\(tail.waiting.grouped) wait", .warning)) }
+        if isActive, let tail, tail.waiting > 0 { parts.append(("\(tail.waiting.grouped) waiting", .warning)) }
         if case .tail(let order) = order { parts.append(("limit \(order.rate)/s", .dim)) }
         if !isQueue, log.kept < log.received { parts.append(("\(log.kept.grouped) kept", .dim)) }
         return parts
@@ -120,6 +129,9 @@ extension MessageFeed {
         case .running where isQueue:
             ("holds \((hold?.held ?? 0).grouped)\(hold?.isReading == false ? "" : " …")", .warning)
         case .stopped where isQueue: (withoutAMQP == nil ? "put back" : "view only", .badge)
+        case .running where file != nil:
+            search?.isDone == true
+                ? ("whole file", .good) : (Figures.percent(min(search?.share ?? 0, 0.99)) + "% searched", .badge)
         case .running: log.follows ? ("following", .good) : ("not following", .badge)
         case .stopped: ("stopped", .badge)
         case .failed: ("ENDED", .critical)
@@ -131,7 +143,7 @@ extension MessageFeed {
         let again =
             isQueue
             ? "\(key(.readAgain)) reads them again."
-            : "\(key(.readAgain)) \(isTail ? "starts a new tail" : "reads on"), \(key(.changeReading)) changes it."
+            : "\(key(.readAgain)) \(isTail ? "starts a new tail" : "continues"), \(key(.changeReading)) changes it."
         switch (phase, order) {
         case (.beginning, _): return RowDescription(text: "Connecting over AMQP …", role: .dim)
         case (.failed(let reason), _):
@@ -141,25 +153,36 @@ extension MessageFeed {
                 return RowDescription(text: "The messages are back in their queue. \(again)", role: .dim)
             }
             return RowDescription(
-                text: "Read through management, and put back: headers may differ.", more: "Over AMQP: \(withoutAMQP).",
+                text: "Read via the management API and put back: headers may differ.",
+                more: "Over AMQP: \(withoutAMQP).",
                 role: .warning)
         case (.running, .queue) where log.received == 0 && hold?.isReading == false:
             let text =
                 hold?.waiting == 0
-                ? "The queue has no ready message."
-                : "The queue gives no message: another consumer may have it to itself."
+                ? "The queue has no ready messages."
+                : "The queue delivered nothing: another consumer may have sole access."
             return RowDescription(text: text, role: .warning)
+        case (.running, .queue) where hasUnread:
+            return RowDescription(
+                text: "No consumer gets them for now. \(key(.takeAll)) moves the whole queue to a file for searching.",
+                role: .dim)
         case (.running, .queue):
-            return RowDescription(text: "No consumer gets them until \(key(.back)), or two idle minutes.", role: .dim)
+            return RowDescription(
+                text: "No consumer gets them until you press \(key(.back)) or are idle for two minutes.", role: .dim)
         case (.stopped, _):
             return RowDescription(
                 text: "Stopped\(isTail ? "; the temporary queue is deleted" : ""). \(again)", role: .dim)
+        case (.running, .file):
+            let found = search?.isDone == true && log.rows.isEmpty ? "No message was found. " : ""
+            return RowDescription(
+                text: "\(found)\(key(.moveMessages)) restores the chosen messages, \(key(.restoreAll)) "
+                    + (log.filter.isEmpty ? "all of them." : "all that match."), role: .dim)
         case (.running, _) where !log.hasRoom:
             let text = isTail ? "Paused: the broker drops new copies meanwhile." : "More is read as you move down."
             return RowDescription(text: "\(text) \(key(.last)) follows the newest.", role: isTail ? .warning : .dim)
         case (.running, .stream):
             let text = log.received == 0 ? "No message at or after this start yet." : "New messages appear at the end."
-            return RowDescription(text: "\(text) Reading takes nothing out of a stream.", role: .dim)
+            return RowDescription(text: "\(text) Reading does not remove messages.", role: .dim)
         case (.running, .tail(let order)): return words(order, changeKey: key(.changeReading))
         }
     }

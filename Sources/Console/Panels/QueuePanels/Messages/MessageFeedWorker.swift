@@ -8,6 +8,8 @@ import WarrenTopology
 package enum ReadCommand: Request {
     /// Begin to read a stream, and end the reading before it. A tail is a change, so it begins as a ``Mutation``.
     case begin(Ticket, QueueID, StreamStart)
+    /// Begin to search a file, and end the reading before it.
+    case search(Ticket, ReadOrder)
     /// Send the next messages when there are some, once.
     case more(Ticket)
     /// End this reading and all before it.
@@ -32,6 +34,8 @@ package enum ReadNews: Sendable {
     case arrived(Ticket, [ReadMessage], TailStatus?)
     /// What is held of a queue has changed.
     case holds(Ticket, HoldStatus)
+    /// The search of a file has gone on.
+    case searched(Ticket, SearchStatus)
     /// A queue was read through the management API, because AMQP has failed for this reason.
     case fetched(Ticket, [ReadMessage], reason: String)
     /// The reading has ended without the user's order, or did not begin.
@@ -83,13 +87,16 @@ final class MessageFeedWorker: Worker {
     var isBusy: Bool { contents.withLock { $0.openTails > 0 } }
 
     func follow(_ command: ReadCommand, at endpoint: any Inspecting) {
-        switch command {
-        case .begin(let ticket, let stream, let start):
+        func read(_ order: ReadOrder, _ ticket: Ticket) {
             Task {
-                do throws(EndpointError) { try await begin(.stream(stream, from: start), ticket, at: endpoint) } catch {
+                do throws(EndpointError) { try await begin(order, ticket, at: endpoint) } catch {
                     post([.news(.ended(ticket, reason: error.message))])
                 }
             }
+        }
+        switch command {
+        case .begin(let ticket, let stream, let start): read(.stream(stream, from: start), ticket)
+        case .search(let ticket, let order): read(order, ticket)
         case .more(let ticket): contents.withLock { $0.asked = ticket }
         case .stop(let ticket): stop(upTo: ticket.number)
         case .findFirstOffset(let stream):
@@ -136,7 +143,7 @@ final class MessageFeedWorker: Worker {
             let losses = try await MovePlan.read(look, at: endpoint).source?.losses(returning: .init(), heldSince: nil)
             guard look.safetyCopies == nil || losses == [] else {
                 throw .notBegun(
-                    what, reason: "\(reason); switch the safety copy off to look through the management API")
+                    what, reason: "\(reason); switch the safety copy off to browse via the management API")
             }
             let fetched = try await endpoint.getMessages(
                 vhost: id.vhost, queue: id.name, count: min(look.count, Self.maxFetched), mode: .requeue,
@@ -172,7 +179,7 @@ final class MessageFeedWorker: Worker {
     }
 
     private func run(_ source: any MessageSource, _ ticket: Ticket) async {
-        var (status, hold): (TailStatus?, HoldStatus?) = (source.tail, nil)
+        var (status, hold, search): (TailStatus?, HoldStatus?, SearchStatus?) = (source.tail, nil, nil)
         let batch = source.hold == nil ? Self.batch : Self.queueBatch
         post([.news(.arrived(ticket, [], status))])
         do throws(EndpointError) {
@@ -182,6 +189,10 @@ final class MessageFeedWorker: Worker {
                     if let now = source.hold, now != hold {
                         hold = now
                         post([.news(.holds(ticket, now))])
+                    }
+                    if let now = source.search, now != search {
+                        search = now
+                        post([.news(.searched(ticket, now))])
                     }
                 }
                 guard !messages.isEmpty || source.tail != status else { continue }

@@ -51,6 +51,9 @@ package struct MessageLog: Sendable {
     /// The place in ``groups`` of the selected message's group.
     var groupCursor: Int? { selected.flatMap { entry in groups.firstIndex { $0.label == entry.group } } }
 
+    /// The messages that are kept, also those that the filter hides; the oldest first.
+    var all: [Entry] { (rows + hidden).sorted { $0.number < $1.number } }
+
     /// How many messages are kept.
     package var kept: Int { rows.count + hidden.count }
 
@@ -122,8 +125,9 @@ package struct MessageLog: Sendable {
 
     package mutating func clearMarks() { marks = [] }
 
-    package mutating func setFilter(_ filter: MessageSelection) {
-        self.filter = filter
+    /// Of `marks`, or else of the present ones, those stay that the filter lists.
+    package mutating func setFilter(_ filter: MessageSelection, marks: Set<Int>? = nil) {
+        (self.filter, self.marks) = (filter, marks ?? self.marks)
         rearrange { $0 }
     }
 
@@ -139,7 +143,7 @@ package struct MessageLog: Sendable {
 
     /// Lists the kept messages anew. The selection goes to the nearest one that is listed.
     private mutating func rearrange(_ change: (Entry) -> Entry?) {
-        let (all, number) = ((rows + hidden).compactMap(change).sorted { $0.number < $1.number }, selected?.number ?? 0)
+        let (all, number) = (all.compactMap(change), selected?.number ?? 0)
         (rows, hidden) = ([], [])
         for entry in all { if filter.matches(entry.message) { rows.append(entry) } else { hidden.append(entry) } }
         cursor = (follows ? nil : rows.firstIndex { $0.number >= number }) ?? max(0, rows.count - 1)

@@ -39,6 +39,7 @@ extension PanelContext {
         switch old.order {
         case .tail(let order): return tail(order)
         case .queue(let id, _, _): return askToBrowse(id)
+        case .file(let path, let id, _): return search(path, from: id, only: old.log.filter)
         case .stream(let id, let start):
             return read(id, from: old.offsets.map { .offset(min($0.latest, .max - 1) + 1) } ?? start) + [
                 MessagesPanel.change { own in
@@ -50,8 +51,9 @@ extension PanelContext {
     }
 
     /// Filters the messages. A stream is read again from where it began, because older matches may be forgotten.
-    func filterMessages(_ filter: MessageSelection) -> [PanelEffect] {
-        guard let old = feed, filter != old.log.filter else { return [] }
+    func filterMessages(_ filter: MessageSelection, after before: MessageSelection? = nil) -> [PanelEffect] {
+        guard let old = feed, filter != before ?? old.log.filter else { return [] }
+        if let path = old.file { return search(path, from: old.order.target, only: filter) }
         let set = MessagesPanel.change { $0.feed?.log.setFilter(filter) }
         guard case .stream(let id, _) = old.order, let first = old.offsets?.first, old.log.kept < old.log.received
         else { return [set] }
@@ -89,6 +91,7 @@ extension MessagesPanel {
         case .arrived(let ticket, let messages, let status):
             if feed?.ticket == ticket, feed?.isActive == true { feed?.receive(messages, status) }
         case .holds(let ticket, let status): if feed?.ticket == ticket { feed?.hold = status }
+        case .searched(let ticket, let status): if feed?.ticket == ticket { feed?.search = status }
         case .fetched(let ticket, let messages, let reason):
             guard feed?.ticket == ticket else { break }
             feed?.log.append(messages)
@@ -98,7 +101,7 @@ extension MessagesPanel {
             guard let ended = feed, ended.ticket == ticket, ended.isActive else { break }
             feed?.phase = .failed(reason)
             guard state.panel != .messages else { break }
-            return [.refuse("The \(ended.isQueue ? "reading of " : "")\(ended.title) ended: \(reason)")]
+            return [.refuse("\(ended.isQueue ? "Reading " : "The ")\(ended.title) ended: \(reason)")]
         case .firstOffset(let stream, let result):
             let now = state.now
             return [
@@ -120,6 +123,10 @@ extension MessagesPanel {
 
     /// Prepares what the panel draws, and asks for more messages if they fit.
     package mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect] {
+        if onlyInFiles == nil, let folder = state.copiesFolder, state.monitor.overview.value != nil, !state.isReplay {
+            onlyInFiles = []
+            return [.request(CountTaken(folder: folder))] + afterEvent(state)
+        }
         guard var settled = feed else { return [] }
         let isLookedAt = state.panel == .messages || settled.sendBack != nil
         let busyAt = state[QueuesPanel.self].move != nil ? state.now : isLookedAt ? state.inputAt : .zero
@@ -152,7 +159,7 @@ extension MessagesPanel {
             } else if feed?.isInGroups == true {
                 feed?.log.moveGroup(by: step.lines(height: layout.groups?.rows ?? 0))
             } else {
-                let follows = step == .last && feed?.isQueue == false
+                let follows = step == .last && feed?.isQueue == false && feed?.file == nil
                 feed?.log.move(by: step.lines(height: layout.rows.count))
                 feed?.log.follows = follows
             }
@@ -166,7 +173,9 @@ extension MessagesPanel {
         case .back where feed?.log.marks.isEmpty == false: feed?.log.clearMarks()
         case .back where feed?.log.filter.isEmpty == false: return state.filterMessages(MessageSelection())
         case .back: return state.stopReading() + leave
-        case .pause where feed?.isQueue == false && !state.isMessageOpen && !state.showsPast && !state.monitor.isPaused:
+        case .pause
+        where feed?.isQueue == false && feed?.file == nil && !state.isMessageOpen && !state.showsPast
+            && !state.monitor.isPaused:
             feed?.log.follows.toggle()
         default: return nil
         }

@@ -11,16 +11,19 @@ package struct MessagesPanel: BackgroundPanel {
         both: [
             .switchToGroups, .groupBy, .markMessage, .markMessages, .filterMessages, .bodyFormat, .previousMessage,
             .nextMessage,
-            .moveMessages, .dropMessages, .saveMessages, .editMessage, .copyBody, .changeReading, .readAgain,
+            .moveMessages, .dropMessages, .saveMessages, .editMessage, .copyBody, .changeReading, .readAgain, .takeAll,
+            .restoreAll, .openFile,
         ])
 
     /// The reading that is shown.
     package var feed: MessageFeed?
+    /// The files whose messages exist nowhere else; nil until they were looked for.
+    var onlyInFiles: [(path: String, count: Int)]?
 
     package init() {}
 
     package static func activity(_ state: any PanelContext) -> Activity? {
-        guard let feed = state.feed, feed.isActive else { return nil }
+        guard let feed = state.feed, feed.isActive, feed.file == nil else { return nil }
         // The key that stops is meant for a move that runs.
         if feed.isQueue, state[QueuesPanel.self].move != nil { return nil }
         let (name, stop) = (feed.order.target.name, state.keyName(of: .stopMove))
@@ -55,13 +58,13 @@ extension Action {
 
     static let filterMessages = Action(
         name: "filter-messages", defaultKeys: ["/"], label: "filter",
-        description: "show only some: by text, key, header, reason or age",
+        description: "filter messages by text, key, header, reason or age",
         group: .list, needs: [.feed], footerRank: 2,
-        run: { state in [.form(.filterMessages(state.feed?.log.filter ?? MessageSelection(), at: state.now))] })
+        run: { state in state.feed.map { [.dialog(MessageFilterPrompt($0.log))] } ?? [] })
 
     static let bodyFormat = Action(
         name: "body-format", defaultKeys: ["d"], label: "JSON/text/hex",
-        description: "decode the body in the next way: JSON, text, hex",
+        description: "switch the body format: JSON, text, hex",
         group: .list, needsSelection: true, needs: [.shownMessage], footerRank: 3,
         run: MessageFeed.changing { feed in
             guard let page = feed.page, let place = page.formats.firstIndex(of: page.format) else { return }
@@ -89,13 +92,14 @@ extension Action {
             case .tail(let order): [.form(.tail(order, at: state.now))]
             case .stream(let id, _): [.form(.read(id, utcOffset: state.clock.offset, at: state.now))]
             case .queue(let id, _, _): state.askToBrowse(id)
+            case .file: [.form(.openFile(at: state.now))]
             case nil: []
             }
         })
 
     static let readAgain = Action(
         name: "read-again", defaultKeys: ["r"], label: "restart",
-        description: "read the queue or the tail again, or on in the stream",
+        description: "read the queue or the tail again, or continue in the stream",
         group: .list, needs: [.feed, .endedReading, .gateForReading], footerRank: 1,
         run: { $0.readAgain() })
 }
@@ -108,8 +112,10 @@ extension MessageFeed {
 }
 
 extension Precondition {
-    fileprivate static let feed = Precondition { $0.feed == nil ? "nothing is tailed or read" : nil }
-    fileprivate static let endedReading = Precondition { $0.feed?.isActive == true ? "it is still running" : nil }
+    fileprivate static let feed = Precondition { $0.feed == nil ? "nothing is being tailed or read" : nil }
+    fileprivate static let endedReading = Precondition {
+        $0.feed?.isActive == true && $0.feed?.file == nil ? "it is still running" : nil
+    }
     fileprivate static let openMessage = Precondition { $0.isMessageOpen ? nil : "no message is open" }
 
     fileprivate static let shownMessage = Precondition { state in
@@ -118,7 +124,7 @@ extension Precondition {
 
     /// A tail declares a queue and bindings, and a queue's messages are delivered; reading a stream changes nothing.
     fileprivate static let gateForReading = Precondition { state in
-        if case .stream? = state.feed?.order { nil } else { state.writeGuard.refusal(at: state.now) }
+        state.feed?.isQueue == true || state.feed?.isTail == true ? state.writeGuard.refusal(at: state.now) : nil
     }
 
     fileprivate static let tailable = Precondition { state in
@@ -143,8 +149,8 @@ extension Mutation {
                 return BlastRadius { _ in
                     [
                         "While the tail runs, the messages that it matches count as routed, even if no queue gets them.",
-                        "Mandatory publishers do not get them back, and take them for delivered.",
-                        "Dead letters that a quorum queue keeps until they have a route here are lost.",
+                        "Mandatory publishers do not get them back, and assume they were delivered.",
+                        "If a quorum queue is holding dead letters that have no route here, they are lost.",
                     ]
                 }
             },

@@ -55,7 +55,7 @@ enum MessagesPanelView {
         let whole = Rect(canvas.size)
         guard let feed = state.feed else {
             let text =
-                "Nothing is read. Select a queue (\(state.keyName(opening: .queues))), a stream or an exchange "
+                "Nothing is being read. Select a queue (\(state.keyName(opening: .queues))), a stream or an exchange "
                 + "(\(state.keyName(opening: .exchanges))) and press \(state.keyName(of: .browse))."
             let words = RowDescription(text: text, role: .dim)
             let needed = 2 + words.lines(width: whole.columns - 4, limit: whole.rows).count
@@ -101,7 +101,7 @@ enum MessagesPanelView {
 
     private static func name(of feed: MessageFeed, _ state: any PanelContext) -> String {
         guard let entry = feed.log.selected else { return "" }
-        return entry.message.offset.map { "offset \($0)" }
+        return entry.message.offset.map { (feed.file == nil ? "offset " : "line ") + "\($0)" }
             ?? "message \((entry.number + 1).grouped)" + (feed.isTail ? " at \(clock(entry.message, state))" : "")
     }
 
@@ -137,14 +137,15 @@ enum MessagesPanelView {
         let place: Cells =
             switch feed.order {
             case .tail: ("RECEIVED", false, .dim, { clock($0.message, state) })
-            case .stream: ("OFFSET", true, .dim, { $0.message.offset.map { "\($0)" } ?? "" })
+            case .stream, .file:
+                (feed.file == nil ? "OFFSET" : "LINE", true, .dim, { $0.message.offset.map { "\($0)" } ?? "" })
             case .queue: ("#", true, .dim, { "\($0.number + 1)" })
             }
         let key: Cells = (
             "KEY", false, .text, { String(decoding: $0.message.failure?.keys.first ?? $0.message.key, as: UTF8.self) }
         )
         let size: Cells = ("SIZE", true, .dim, { Figures.bytes($0.message.size) })
-        guard feed.isQueue else { return [place, key, size] }
+        guard feed.isQueue || feed.file != nil else { return [place, key, size] }
         let age: Cells = ("AGE", true, .dim, { Figures.age($0.message.since.map { .seconds(now - $0) }) })
         let why: Cells = ("WHY", false, .text, { $0.message.failure?.reason ?? "" })
         let from: Cells = ("FROM", false, .text, { $0.message.failure?.originName ?? "" })

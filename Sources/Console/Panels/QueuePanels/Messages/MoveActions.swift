@@ -7,7 +7,7 @@ extension Action {
         name: "move", defaultKeys: ["M"], label: "move",
         description: "move or copy messages: to a queue, an exchange, their origin",
         group: .change, isDangerous: true, needsSelection: true,
-        needs: [QueueCheck.notExclusive, .reachable, .noStream("messages cannot be taken out of a stream")].map(\.need)
+        needs: [QueueCheck.notExclusive, .reachable, .noStream("messages cannot be removed from a stream")].map(\.need)
             + [.noRunningMove],
         footerRank: 8, naming: .target,
         run: { state in
@@ -53,6 +53,7 @@ extension Mutation {
                 let end =
                     [QueuesPanel.change { $0.move = nil }]
                     + (state[QueuesPanel.self].move?.isStopping == true ? [.appendToStatus("; stopped")] : [])
+                    + (order.isRestore ? state.recountTaken : [])
                 guard case .success(.moved(let tally, _)) = result, let holder, state.feed?.ticket == holder else {
                     return end
                 }

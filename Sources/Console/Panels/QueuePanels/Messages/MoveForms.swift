@@ -38,7 +38,7 @@ extension Form {
     package static func move(_ choice: MessageChoice, body: [UInt8]? = nil, copies: String?, at now: Duration) -> Form {
         let sendsBack = choice.messages.allSatisfy { $0.failure != nil }
         let summary = choice.words + (body.map { " It gets the new body of \($0.count.counting("byte"))." } ?? "")
-        let own = body != nil && !sendsBack && choice.holder != nil ? choice.from.name : ""
+        let own = !sendsBack && (body != nil && choice.holder != nil || choice.file != nil) ? choice.from.name : ""
         return Form(
             body == nil ? "Move messages of \(choice.from.name)" : "Publish the edited message", verb: "Start",
             fields: targetFields(in: choice.from.vhost, to: own, sendsBack: sendsBack) + [
@@ -48,7 +48,7 @@ extension Form {
             let target = try target(fields, from: body == nil && choice.holder != nil ? choice.from : nil)
             var order = choice.order(to: target, keeps: fields[.mode].chosen(MoveMode.self) != .move, body: body)
             order.safetyCopies = safetyCopies(copies, fields)
-            return .move(order, heldBy: choice.holder, summary: summary).withPreview
+            return .move(order, heldBy: choice.holder, summary: summary).restoring(choice).withPreview
         }.overAMQP.about(summary)
     }
 
@@ -60,12 +60,11 @@ extension Form {
             fields: [
                 .suggestion(.file, name).hint("'warren messages restore FILE QUEUE' publishes them again."),
                 .choice(.afterSaving, choice.holder == nil ? [.keep] : AfterSaving.allCases)
-                    .hint("A message is removed only once it is on the disk."),
+                    .hint("A message is removed only after it is written to disk."),
             ], at: now
         ) { fields throws(Problem) in
             if fields[.file].text.isEmpty { throw Problem(.file, "enter the name of a file") }
-            let path = URL(filePath: NSString(string: fields[.file].text).expandingTildeInPath).path(
-                percentEncoded: false)
+            let path = fields[.file].path
             let order = choice.order(to: .file(path), keeps: fields[.afterSaving].chosen(AfterSaving.self) != .remove)
             return .move(order, heldBy: choice.holder, summary: summary).withPreview
         }.about(summary)

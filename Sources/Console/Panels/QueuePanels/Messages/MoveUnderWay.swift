@@ -14,7 +14,7 @@ package struct MoveUnderWay: Hashable, Sendable {
         let what =
             "\(order.verbs.inProgress) \(order.from.name)" + (order.namesTarget ? " → \(order.target.words)" : "")
         if isStopping { return "\(what): stopping after \(tally.moved.grouped)" }
-        if let reason = tally.waitsFor { return "\(what): waits, \(reason)" }
+        if let reason = tally.waitsFor { return "\(what): waiting:  \(reason)" }
         let seconds = max(1, (now - startedAt) / .seconds(1))
         let rate = Figures.rate(Double(tally.moved) / seconds)
         let goal = order.count == MoveOrder.all ? "" : " of \(order.count.grouped)"

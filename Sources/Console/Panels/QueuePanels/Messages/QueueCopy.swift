@@ -39,8 +39,8 @@ package struct QueueCopy: Hashable, Sendable {
         let notice = MoveNotice(try await MovePlan.read(order, at: endpoint))
         return BlastRadius(undo: undo, warnings: notice.warnings) { age in
             [
-                "\(found.messagesReady.map(\.grouped) ?? "The") ready (\(age)) go to a copy, \(size): \(path)",
-                "Each is removed once it is on the disk. " + condition,
+                "\(found.messagesReady.map(\.grouped) ?? "The") ready messages (\(age)) are saved to a copy, \(size): \(path)",
+                "Each is removed after it is written to disk. " + condition,
                 "A message with another user's user-id can be restored only by that user.",
             ]
         }
@@ -98,10 +98,10 @@ package struct QueueCopy: Hashable, Sendable {
                     sentences: $0.sentences.prefix(1) + Self.restoreSentences, steps: $0.steps + [restore],
                     refusal: $0.refusal)
             }
-            let last = found.type == .quorum ? " A message that is published in the last moment is lost." : ""
+            let last = found.type == .quorum ? " A message that is published at the last moment is lost." : ""
             var radius = try await radius(
                 found, at: endpoint, undo: undo,
-                "The queue is deleted only if it is then empty, unacked included, and has no consumer." + last)
+                "The queue is deleted only if it then has no ready or unacked messages and no consumers." + last)
             radius.effects = plain.effects
             return radius
         }
@@ -109,7 +109,8 @@ package struct QueueCopy: Hashable, Sendable {
     }
 
     fileprivate static let restoreSentences = [
-        "The messages of the copy are published to the end of the queue; a restore that has stopped goes on where it was. The copy stays."
+        "The messages of the copy are published to the end of the queue. "
+            + "An interrupted restore resumes where it stopped. The copy is kept."
     ]
 
     /// Returns why the queue was not deleted; nil if it was.
@@ -195,7 +196,7 @@ extension Undo {
 
 extension PanelContext {
     /// Where this broker's copies are; nil if the console keeps no files.
-    fileprivate var copiesFolder: String? { broker.actionLog?.copies(of: broker.copiesOwner ?? brokerName) }
+    var copiesFolder: String? { broker.actionLog?.copies(of: broker.copiesOwner ?? brokerName) }
 
     /// Where new copies go; nil if none may be made.
     var copiesDirectory: String? { broker.allowsCopies ? copiesFolder : nil }
@@ -272,8 +273,10 @@ struct ListCopies: Request {
             place, _ in
             let next = ChoiceMenu(
                 title: lines[place].1, verb: "run", key: "U",
-                choices: [(" ", "restore to its queue"), (" ", "remove the file")], cursor: 0
+                choices: [(" ", "restore to its queue"), (" ", "remove the file"), (" ", "browse and search")],
+                cursor: 0
             ) { choice, state in
+                if choice == 2 { return [.request(OpenFile(path: found[place].path))] }
                 if let refusal = state.writeGuard.refusal(at: state.now) {
                     return [.refuse("\(choice == 0 ? "restore" : "remove"): \(refusal)")]
                 }
@@ -299,7 +302,10 @@ struct ListCopies: Request {
             ),
             target: ObjectID(vhost: "", name: found.path),
             readBlastRadius: { _ in
-                BlastRadius { _ in
+                let isOnlyCopy = TakenFile(path: found.path) != nil
+                return BlastRadius(
+                    needsTypedName: isOnlyCopy, warnings: isOnlyCopy ? ["Some of its messages exist nowhere else."] : []
+                ) { _ in
                     [
                         "Deletes \(found.path), \(Figures.bytes(found.bytes)). Its messages can then no longer be restored."
                     ]
@@ -311,6 +317,6 @@ struct ListCopies: Request {
                     throw .notBegun("the removal", reason: error.systemReason)
                 }
                 return .accepted
-            })
+            }, didEnd: { state, _ in state.recountTaken })
     }
 }

@@ -29,23 +29,16 @@ extension Form {
     /// Asks where to begin to read a stream.
     package static func read(_ stream: QueueID, utcOffset: Duration, at now: Duration) -> Form {
         let from = Field.suggestion(.start, "first").completing(.fixed(["first", "last", "next"]))
-            .hint("\(StreamStart.forms.capitalizedFirst). Reading takes nothing out of the stream.")
+            .hint("\(StreamStart.forms.capitalizedFirst). Reading does not remove messages.")
         return .leading("Read the stream \(stream.name)", verb: "Read", fields: [from], at: now) {
             fields throws(Problem) in
             guard let start = StreamStart(fields[.start].text, utcOffset: utcOffset) else {
-                throw Problem(.start, "write \(StreamStart.forms)")
+                throw Problem(.start, "enter \(StreamStart.forms)")
             }
             return { $0.read(stream, from: start) }
         }.overAMQP
     }
 
-    static func filterMessages(_ filter: MessageSelection, at now: Duration) -> Form {
-        let words = Field.text(.filter, filter.text).hint(MessageSelection.hint + " Empty shows all.")
-        return .leading("Filter the messages", verb: "Filter", fields: [words], at: now) { fields throws(Problem) in
-            let filter = try selection(fields[.filter].text, field: .filter)
-            return { $0.filterMessages(filter) }
-        }
-    }
 }
 
 extension StreamStart {

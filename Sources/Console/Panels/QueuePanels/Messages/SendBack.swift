@@ -20,7 +20,7 @@ extension MessageFeed {
             self.sendBack?.isAsked = true
             return [.confirm(.move(order, heldBy: ticket))]
         }
-        let reason = order.selection.isEmpty ? "the queue has no ready message" : "no message passes the filter"
+        let reason = order.selection.isEmpty ? "the queue has no ready messages" : "no message matches the filter"
         self.sendBack?.result =
             sendBack.isAsked
             ? state.status : StatusMessage(outcome: .warning, text: "send back \(order.from.name): \(reason)")

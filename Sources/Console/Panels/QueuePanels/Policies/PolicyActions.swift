@@ -16,7 +16,7 @@ extension Action {
 
     static let clearPolicy = Action(
         name: "clear-policy", defaultKeys: [.control("d")], label: "clear",
-        description: "clear the policy; its settings end at once",
+        description: "clear the policy; its settings stop applying immediately",
         group: .change, isDangerous: true, needsSelection: true,
         needs: [.policies, .tag(.policymaker), .operatorIfSelected], footerRank: 4, naming: .target,
         run: { state in
@@ -129,7 +129,7 @@ extension Form {
         let others = [known?.appliesTo].compactMap { $0 }.filter { !targets.contains($0) }
         let choosesKind = known == nil && endpoint?.user?.has(.administrator) != false
         let kind = Field.flag(.isOperator, false).hint(
-            "limits that hold beside a queue's policy; the lower number wins")
+            "limits that apply on top of a queue's policy; the lower value wins")
         return Form(
             known.map { "Set \($0.ref.noun) \($0.name)" } ?? "Set a policy", verb: "Set",
             warning: "It applies at once to all matching names, unless a policy of higher priority matches too.",
@@ -142,15 +142,15 @@ extension Form {
             ] + (choosesKind ? [kind] : []), at: now
         ) { fields throws(Problem) in
             try check(newName: fields[.name].text, field: .name, of: "policy", taken: [])
-            if fields[.vhost].text.isEmpty { throw Problem(.vhost, "a vhost is needed; the default one is \"/\"") }
+            if fields[.vhost].text.isEmpty { throw Problem(.vhost, "a vhost is required; the default one is \"/\"") }
             try check(expression: fields[.pattern].text, field: .pattern)
             guard let priority = Int(fields[.priority].text) else {
                 throw Problem(.priority, "enter a whole number; the highest priority applies")
             }
             let definition = try arguments(fields[.definition].text, field: .definition, known: .policyKeys)
-            if definition.isEmpty { throw Problem(.definition, "a setting is needed, such as max-length=1000") }
+            if definition.isEmpty { throw Problem(.definition, "a setting is required, such as max-length=1000") }
             if let endpoint, !endpoint.mirrorsQueues, definition.keys.contains(where: { $0.hasPrefix("ha-") }) {
-                throw Problem(.definition, "\(endpoint.productTitle) mirrors no queues: declare quorum queues instead")
+                throw Problem(.definition, "\(endpoint.productTitle) does not mirror queues: use quorum queues instead")
             }
             var policy = PolicyInfo(
                 vhost: fields[.vhost].text, name: fields[.name].text, pattern: fields[.pattern].text,
@@ -160,7 +160,7 @@ extension Form {
                 throw Problem(.appliesTo, "an operator policy applies only to queues")
             }
             if policy.ref != known?.ref, all.contains(where: { $0.ref == policy.ref }) {
-                throw Problem(.name, "this \(policy.ref.noun) exists; select it in the list to edit it")
+                throw Problem(.name, "this \(policy.ref.noun) already exists; select it to edit it")
             }
             return .setPolicy(policy)
         }

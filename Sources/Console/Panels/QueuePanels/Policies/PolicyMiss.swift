@@ -30,8 +30,8 @@ enum PolicyMiss: Hashable {
 
     var words: String {
         switch self {
-        case .unsupported(let setting, let type): "none of it applies: a \(type) queue has no \(setting)"
-        case .tied(let other): "\(other) has the same priority and won by chance"
+        case .unsupported(let setting, let type): "none of it applies: a \(type) queue does not support \(setting)"
+        case .tied(let other): "\(other) has the same priority and was picked arbitrarily"
         case .outranked(let other): "\(other) has a higher priority"
         }
     }

@@ -31,13 +31,13 @@ struct PolicyReach: Hashable, Sendable {
     func sentences(age: String) -> [String] {
         let names = queues.prefix(Self.namesShown).joined(separator: ", ")
         let more = queues.count > Self.namesShown ? " and \((queues.count - Self.namesShown).grouped) more" : ""
-        let of = read < total ? "\(read.grouped) read, of \(total.grouped)" : "\(total.grouped)"
+        let of = read < total ? "\(read.grouped) checked, \(total.grouped) in total" : "\(total.grouped)"
         let count = queues.count.counting("queue")
         let counted =
             queues.isEmpty
-            ? "It applies to no queue (of \(of); \(age))."
-            : "It applies to \(count) (of \(of); \(age)): \(names)\(more)."
-        var sentences = [counted, "These settings end at once: \(policy.settings)."]
+            ? "It applies to no queue (out of \(of); \(age))."
+            : "It applies to \(count) (out of \(of); \(age)): \(names)\(more)."
+        var sentences = [counted, "These settings are removed: \(policy.settings)."]
         if !queues.isEmpty { sentences.append("If another policy matches, that one applies instead.") }
         return sentences
     }

@@ -20,7 +20,7 @@ enum PolicyRows {
         .count("PRIO", 5, 2, "if several policies match a name, only the highest priority applies", \.info.priority)
             .field("priority", "if several policies match, the highest applies"),
         .count(
-            "QUEUES", 6, 1, "the number of queues to which it applies; ! if it loses on others that it matches",
+            "QUEUES", 6, 1, "the number of queues to which it applies; ! if it matches others but is overridden",
             \.queueCount
         )
         .written { Figures.count($0.queueCount) + ($0.isMarked ? "!" : "") }

@@ -99,7 +99,7 @@ package struct ClusterSnapshot: Hashable, Sendable {
         let counts = nodes.filter(\.isServing).map { node in "\(node.name) \(leaders.count { $0 == node.name })" }
         return [
             "Leaders of quorum queues: " + counts.joined(separator: ", ") + ".",
-            "Leaders move until all nodes lead equally many. A queue's confirms pause while its"
+            "Leaders move until they are spread evenly. A queue's confirms pause while its"
                 + " leader moves. Nothing is lost.", readSentence(age),
         ]
     }

@@ -29,7 +29,7 @@ extension CountedQueues {
     /// Why Prometheus does not give all counts, and what follows from that; nil if it does.
     var shortfall: String? {
         if case .management(let reason) = counts.source {
-            return "The order is refreshed seldom without Prometheus (\(reason))."
+            return "The sort order is refreshed less often without Prometheus (\(reason))."
         }
         return counts.missing.first?.sentence
     }
@@ -41,7 +41,7 @@ extension CountedQueues {
 extension QueueCounts.Missing {
     /// One sentence for a person.
     var sentence: String {
-        "\(node) gives no metrics (\(reason)). Its queues are counted every "
+        "\(node) does not report metrics (\(reason)). Its queues are counted every "
             + "\(Figures.age(QueueCounts.missingNodesInterval))."
     }
 }

@@ -35,7 +35,7 @@ enum LinkConsumers {
     }
 
     private static func whyUnknown(_ links: QueueLinks?) -> String {
-        guard let links else { return "client not loaded; RabbitMQ names it since 4.1" }
+        guard let links else { return "client not loaded; RabbitMQ 4.1 and later report it" }
         if let error = links.error { return error.message }
         return links.isPartial
             ? "client not among the first \(QueueLinks.maxConnections) AMQP 1.0 connections"

@@ -24,7 +24,7 @@ extension Action {
 
     package static let purgeQueue = Action(
         name: "purge", defaultKeys: ["p"], label: "purge",
-        description: "remove the queue's ready messages",
+        description: "purge the queue's ready messages",
         group: .change, isDangerous: true, needsSelection: true, needs: purgeChecks.map(\.need), footerRank: 3,
         naming: .target,
         run: { $0.askToChangeQueues(.purge, purgeChecks) })
@@ -84,7 +84,7 @@ extension PanelContext {
         let count = words(marked.count)
         let loss =
             change == .purge
-            ? "Deletes \(figure(ready)) ready; \(figure(unacked)) unacked stay"
+            ? "Purges \(figure(ready)) ready; \(figure(unacked)) unacked stay"
             : "Deletes them with \(figure(ready)) ready and \(figure(unacked)) unacked"
         let held = marked.reduce(0) { $0 &+ $1.heldBack }
         var others = BlastRadius.sentences(heldBack: held, isPurge: change == .purge)
@@ -125,13 +125,14 @@ extension PanelContext {
         let copies = queues.compactMap { $0.isStream ? nil : copy(of: $0.id) }
         guard copies.count == queues.count, let directory = copies.first?.directory else { return nil }
         var sentences = [
-            "The ready messages go to one copy for each queue, in \(directory). \(keyName(of: .copies)) lists and restores them.",
+            "Each queue's ready messages are saved to a copy in \(directory). "
+                + "\(keyName(of: .copies)) lists and restores them.",
             change == .purge
-                ? "A message leaves its queue only once it is on the disk. Unacked messages stay."
-                : "A queue is deleted only if it is then empty, unacked included, and has no consumer.",
+                ? "A message leaves its queue only after it is written to disk. Unacked messages stay."
+                : "A queue is deleted only if it then has no ready or unacked messages and no consumers.",
         ]
         if change == .delete, queues.contains(where: { $0.type == .quorum }) {
-            sentences.append("A message that is published to a quorum queue in the last moment is lost.")
+            sentences.append("A message that is published to a quorum queue at the last moment is lost.")
         }
         let ids = queues.map(\.id)
         return BulkDialog.Variant(
@@ -142,44 +143,5 @@ extension PanelContext {
                     warnings: try await OtherProtocol.warnings(saving: ids, at: endpoint)
                 ) { _ in [] }
             }, words: { [sentences] _ in sentences + leftOut })
-    }
-}
-
-extension Form {
-    /// Declares a queue. The form refuses only what RabbitMQ would refuse.
-    package static func declareQueue(
-        vhost: String, among vhosts: [VhostInfo] = [], endpoint: EndpointCapabilities?, at now: Duration
-    ) -> Form {
-        // Most clients declare classic queues without a type, and most brokers refuse that if the queue was declared
-        // with one (406). RabbitMQ adds the vhost's default type to such declarations, so there the type must be named.
-        // In RabbitMQ 4 every vhost has one, also if the broker does not say so.
-        let isRabbitMQ4 = endpoint?.product == .rabbitMQ && endpoint?.isAtLeast(4, 0) == true
-        let withDefaultType = vhosts.filter { $0.defaultQueueType != nil }.map(\.name)
-        return Form(
-            "Declare a queue", verb: "Declare",
-            fields: [
-                .text(.name), .vhost(vhost),
-                .choice(.type, endpoint?.queueTypes ?? [QueueType.classic]).following { fields in
-                    vhosts.first { $0.name === fields[.vhost].text }?.defaultQueueType
-                },
-                .flag(.durable, true),
-                .flag(.autoDelete, false), .arguments(.arguments, known: .queueArguments),
-            ], at: now
-        ) { fields throws(Problem) in
-            try check(name: fields[.name].text, field: .name, what: "a queue")
-            if fields[.vhost].text.isEmpty { throw Problem(.vhost, "a vhost is needed; the default one is \"/\"") }
-            let type = QueueType(rawValue: fields[.type].text)
-            if type != .classic, !fields[.durable].isOn { throw Problem(.durable, "a \(type) queue is always durable") }
-            if type != .classic, fields[.autoDelete].isOn {
-                throw Problem(.autoDelete, "a \(type) queue cannot be auto-delete")
-            }
-            let namesClassic = isRabbitMQ4 || withDefaultType.contains(name: fields[.vhost].text)
-            return .declareQueue(
-                QueueID(vhost: fields[.vhost].text, name: fields[.name].text),
-                QueueSettings(
-                    durable: fields[.durable].isOn, autoDelete: fields[.autoDelete].isOn,
-                    type: type == .classic && !namesClassic ? nil : type,
-                    arguments: try arguments(fields[.arguments].text, field: .arguments, known: .queueArguments)))
-        }
     }
 }

@@ -1,23 +1,19 @@
-/// The charts of one queue over the last minute: its depth and its rates.
-enum QueueCharts {
-    static func all(_ ref: ObjectRef, _ monitor: MonitorState) -> [TimeChart] {
+/// The charts of one queue: its rates and its backlog.
+package enum QueueCharts {
+    package static func all(_ ref: ObjectRef, _ monitor: MonitorState) -> [TimeChart] {
         let points = monitor.history.queue(ref.id)
+        // A point that has only counts says nothing of the rates.
+        let rated = points.filter { !$0.hasOnlyCounts }
         return [
             TimeChart(
-                subject: .queue(ref.id),
+                "Messages", subject: .queue(ref.id),
                 [
-                    TimeChart.Series("Ready", .depth, points, at: \.time, \.ready, .count)
+                    .init("in", .publish, rated, at: \.time, { $0.rate(\.publish) }),
+                    .init("out", .deliver, rated, at: \.time, { $0.rate(\.deliver) }),
+                    .init("acked", .ack, rated, at: \.time, { $0.rate(\.ack) }),
                 ]),
-            TimeChart(
-                [
-                    TimeChart.Series("Unacked", .unacked, points, at: \.time, \.unacknowledged, .count)
-                ]),
-            TimeChart(
-                [
-                    TimeChart.Series("In", .publish, points, at: \.time, { $0.rate(\.publish) }),
-                    TimeChart.Series("Out", .deliver, points, at: \.time, { $0.rate(\.deliver) }),
-                    TimeChart.Series("Acked", .ack, points, at: \.time, { $0.rate(\.ack) }),
-                ]),
+            TimeChart("Backlog", [.init("ready", .depth, points, at: \.time, \.ready, .count)]),
+            TimeChart("Unacked", [.init("unacked", .unacked, points, at: \.time, \.unacknowledged, .count)]),
         ]
     }
 }

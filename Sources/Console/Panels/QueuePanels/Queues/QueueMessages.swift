@@ -14,7 +14,7 @@ struct QueueMessages {
         }
         if let delayed = queue.messagesDelayed, delayed > 0 { add("delayed", count: delayed, Self.retryTimes(queue)) }
         if let dead = queue.messagesDeadLettered, dead > 0 {
-            let note = "not yet confirmed behind \(queue.deadLetterTarget)"
+            let note = "not yet confirmed via \(queue.deadLetterTarget)"
             add("dead letters", count: dead, note, queue.hasDeadLetterBacklog ? .warning : .text)
         }
         add("ready", count: queue.messagesReady, "")
@@ -51,7 +51,9 @@ struct QueueMessages {
             let (least, most) = both(Int(match.2), Int(match.3))
         else { return retry }
         let times = (least == most ? [least] : [least, most]).map { Figures.age(.milliseconds($0)) }
-        let returns = ["all": "every return", "failed": "a failed delivery", "returned": "a return without failure"]
+        let returns = [
+            "all": "every return", "failed": "a failed delivery", "returned": "a return that is not a failure",
+        ]
         return "\(times.joined(separator: " to ")) after \(returns[String(match.1)] ?? String(match.1))"
     }
 

@@ -4,22 +4,38 @@ struct QueuePager: ListArranger {
     /// The sort keys are these fields, in this order.
     private static let fields = Array(QueueSortField.allCases)
 
+    /// The further keys, by their columns. The broker cannot sort by these, so only the loaded queues are sorted.
+    private static let ofHistory = [("TREND", "trend"), ("NET/s", "net rate"), ("OUTLOOK", "outlook")]
+
     let sendsFilter = true
 
     func sortKeys(_ columns: [Column<ObjectRow>]) -> [SortKey] {
         Self.fields.map { SortKey(title: $0.words, column: QueueRows.sortFields.firstIndex(of: $0)) }
+            + Self.ofHistory.map { title, words in
+                SortKey(title: words, column: columns.firstIndex { $0.title == title })
+            }
     }
 
-    func wantedOrder(_ state: any PanelContext) -> ListOrder? { order(of: state.pageRequest) }
+    func wantedOrder(_ state: any PanelContext) -> ListOrder? {
+        localOrder(state.queues.order) ?? order(of: state.pageRequest)
+    }
+
+    private func localOrder(_ order: ListOrder?) -> ListOrder? {
+        order.flatMap { $0.key < Self.fields.count ? nil : $0 }
+    }
 
     func request(orderedBy order: ListOrder, _ state: any PanelContext) -> QueuePageRequest? {
+        guard localOrder(order) == nil else { return nil }
         var request = state.pageRequest
         (request.sort, request.descending, request.page) = (Self.fields[order.key], order.isDescending, 1)
         return request
     }
 
     func arrange(_ rows: inout [ObjectRow], _ order: inout ListOrder?, _ listing: Listing, _ monitor: MonitorState) {
-        order = self.order(of: monitor.listedQueues)
+        guard let local = localOrder(order), let column = listing.sortKeys[local.key].column else {
+            return order = self.order(of: monitor.listedQueues)
+        }
+        rows = listing.columns[column].sorted(rows, descending: local.isDescending)
     }
 
     private func order(of request: QueuePageRequest) -> ListOrder? {
@@ -69,7 +85,7 @@ struct QueuePager: ListArranger {
     func summary(_ scope: ListScope, _ state: any PanelContext) -> [(String, ThemeRole)] {
         guard let page = state.monitor.queues.value else { return [] }
         let (list, filter) = (state.list, Filter<QueueInfo>(unchecked: state.list.filter))
-        let isLocal = filter.hasLocalPart || (!filter.isEmpty && state.pageRequest.nameFilter.isEmpty)
+        let isLocal = filter.hasLocalPart || (!list.filter.isEmpty && state.pageRequest.nameFilter.isEmpty)
         var parts: [(String, ThemeRole)] = []
         if scope.isWhole {
             // A filter that is applied here leaves fewer queues than the broker has returned.
@@ -82,12 +98,14 @@ struct QueuePager: ListArranger {
             parts.append(("page \(page.page)/\(page.pageCount)", .dim))
         }
         if page.isUnsorted {
-            let sorted = scope.isWhole ? "sorted here" : "only this page is sorted"
+            let sorted = scope.isWhole ? "sorted locally" : "only this page is sorted"
             parts.append(("\(sorted): the broker could not sort", .warning))
         }
+        if localOrder(list.order) != nil, !scope.isWhole { parts.append(("only this page is sorted", .warning)) }
+        if state[QueuesPanel.self].isFolded { parts.append(("folded", .badge)) }
         let counted = state.monitor.counted
-        if !filter.isEmpty {
-            parts.append((filter.words, .badge))
+        if !list.filter.isEmpty {
+            parts.append((filter.isEmpty ? "filter \(list.filter)" : filter.words, .badge))
             if counted.map({ $0.filter != list.filter }) ?? isLocal, !scope.isWhole {
                 parts.append(("\(list.rows.count.grouped) of this page match", .warning))
             }

@@ -1,6 +1,6 @@
 /// A part of a queue's detail.
 package enum QueuePane: String, CaseIterable, Sendable {
-    case consumers, bindings, members, settings, messages
+    case consumers, bindings, members, settings, messages, path
 
     /// Its title with the number of its items.
     package func title(_ state: any PanelContext) -> String {
@@ -10,6 +10,7 @@ package enum QueuePane: String, CaseIterable, Sendable {
             case .bindings: Self.bindings(state)?.count
             case .members: state.targetRow.map { QueueMembers($0.queue).nodes.count }
             case .messages: state.targetRow?.queue.messages
+            case .path: nil
             case .settings: state.targetRow.map { SettingsInForce.count(of: $0.queue) }
             }
         return rawValue.uppercased() + (count.map { " \($0.grouped)" } ?? "")
@@ -43,6 +44,18 @@ package enum QueuePane: String, CaseIterable, Sendable {
         case .messages:
             guard let queue = state.targetRow?.queue else { return [.row("not loaded yet", .dim, nil)] }
             return QueueMessages(queue, state.monitor.capabilities).lines
+        case .path:
+            guard state.canReadPaths else {
+                return [
+                    .row("not shown in a replay, or for more than \(QueuePath.maxQueues.grouped) queues", .dim, nil)
+                ]
+            }
+            let path = state[QueuesPanel.self].path
+            switch path?.queue == state.targetQueue ? path?.lines : nil {
+            case .success(let lines)?: return lines
+            case .failure(let error)?: return [.row(error.message, .critical, nil)]
+            case nil: return [.row("loading …", .dim, nil)]
+            }
         case .settings:
             guard let rules = rules(state) else { return [.row("not loaded yet", .dim, nil)] }
             return rules.isEmpty ? [.row("no arguments and no policy", .dim, nil)] : rules
@@ -84,6 +97,8 @@ package enum QueuePane: String, CaseIterable, Sendable {
 }
 
 extension PanelContext {
+    var canReadPaths: Bool { !isReplay && monitor.overview.value?.objectTotals.queues ?? 0 <= QueuePath.maxQueues }
+
     /// The part of the open queue that receives the keys.
     var queuePane: QueuePane { QueuePane.allCases[queues.pane] }
 }

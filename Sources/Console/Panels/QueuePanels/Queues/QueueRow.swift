@@ -9,13 +9,19 @@ package final class QueueRow: Sendable {
     package let unackedLimit: UnackedLimit?
     /// Its problems that are not muted, with causes before their effects.
     package let problems: [Problem]
-    let purpose: QueueRole
+    package let purpose: QueueRole
     package let uncounted: UncountedTraffic?
     /// Its past figures, and when the newest were read.
     package let points: Ring<QueuePoint>
     package let seenAt: Duration
 
-    package init(_ queue: QueueInfo, _ context: QueueContext) {
+    /// Nil unless other queues are folded into its row.
+    let family: QueueFamily?
+
+    package convenience init(_ queue: QueueInfo, _ context: QueueContext) { self.init(queue, context, family: nil) }
+
+    init(_ queue: QueueInfo, _ context: QueueContext, family: QueueFamily?) {
+        self.family = family
         (id, self.queue, points) = (queue.id, queue, context.history.queue(queue.id))
         // A row of a counted list gets its newest point when it is read, after the list.
         seenAt = max(context.listedAt, context.readAt?[id] ?? .zero)

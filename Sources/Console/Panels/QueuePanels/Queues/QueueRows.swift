@@ -13,6 +13,9 @@ private struct QueueColumn {
     ) {
         (self.plain, self.sortField, shown) = (plain, sortField, adding(plain.reading { $0.queue }))
     }
+
+    /// A column that needs the queue's history, so that neither the broker nor the monitor can sort or filter by it.
+    init(ofRow shown: Column<QueueRow>) { (plain, sortField, self.shown) = (.searched { _ in nil }, nil, shown) }
 }
 
 /// Queues as rows of a list.
@@ -22,20 +25,21 @@ enum QueueRows {
 
     private static let all: [QueueColumn] = [
         .init(
-            .name("NAME", 10, "the queue's name, after its vhost if several vhosts are listed") { $0.name }
-                .field("name", "the queue's full name").searched.wider((70, 16)), by: .name),
+            .name("NAME", 10, "the queue's name") { $0.name }
+                .field("name", "the queue's full name").searched.wider((70, 16)).keptWhole, by: .name),
         .init(.field("vhost", "the vhost it is in", text: { $0.vhost })),
+        .init(.searched { $0.vhost }) { _ in .searched { _ in nil } },
         .init(
-            .text("TYPE", 8, 2, "classic, mirrored (classic with mirrors), quorum, stream or MQTT (QoS 0)") {
+            .text("TYPE", 8, 7, "classic, mirrored (classic with mirrors), quorum, stream or MQTT (QoS 0)") {
                 $0.type?.rawValue
             }
-            .field("type", "classic, quorum or stream").styled(.dim), by: .type
+            .field("type", "classic, quorum or stream").searched.styled(.dim), by: .type
         ) { $0.written(\.typeWord) },
         .init(
-            .text("STATE", 8, 0, "the queue's state: running, idle, flow, down, minority …") { $0.state }
+            .text("STATE", 8, 1, "the queue's state, unless it is running or idle: flow, down, minority …") { $0.state }
                 .field("state", "running, idle, flow, down, minority …")
                 .styled(.critical) { !$0.isServing }, by: .state
-        ),
+        ) { $0.written { [nil, "running", "idle"].contains($0.queue.state) ? "" : $0.queue.state }.hiddenIfEmpty },
         .init(
             .count("READY", 6, 0, "messages waiting for a consumer") { $0.messagesReady }.field("ready").dimmedIfZero,
             by: .messagesReady
@@ -43,6 +47,22 @@ enum QueueRows {
             $0.written { Figures.count($0.queue.messagesReady) + ($0.overflows ? "!" : "") }
                 .styled { $0.overflows ? $0.severity.role : nil }
         },
+        .init(ofRow: .folded("RETRY", "messages in its folded retry queues", \.family?.retries)),
+        .init(ofRow: .folded("DEAD", "messages in its folded dead-letter queues", \.family?.deadLetters)),
+        .init(
+            ofRow: .number("TREND", 10, 6, "ready messages over the last minute, each queue on its own scale") { row in
+                // A trend is sorted by its size beside the backlog.
+                row.outlook.net.map { $0 / Double(max(1, row.queue.messagesReady ?? 0)) }
+            }.aligned(right: false).wider((160, 16)).written { _ in "" }.styled {
+                $0.isProblem ? $0.severity.role : .depth
+            }.trends { $0.trend(endingAt: $0.seenAt)($1) }),
+        .init(
+            ofRow: .number(
+                "NET/s", 6, 2, "the change of the ready messages per second, over the last minute", \.outlook.net
+            ).written(\.outlook.netText).dimmedIfZero.field("net")),
+        .init(
+            ofRow: .number("OUTLOOK", 12, 5, "when it will be full or empty if the trend continues", \.outlook.urgency)
+                .aligned(right: false).written(\.outlook.text).styled(\.outlookRole)),
         .init(
             .count(
                 "UNACK", unackedWidth, 0,
@@ -53,18 +73,18 @@ enum QueueRows {
             $0.written { fitted($0.unackedText + ($0.isStalled ? "!" : "")) }.styled(.warning, if: \.isStalled)
         },
         .init(
-            .number("IN/s", 6, 3, "messages published into it per second; – if they are not counted") {
+            .number("IN/s", 6, 2, "messages published into it per second; – if not reported") {
                 $0.rate(\.publish)
             }.field("in")
                 .dimmedIfZero, by: .publishRate
         ) { $0.written { Figures.rate($0.inRate) } },
         .init(
-            .number("OUT/s", 6, 4, "messages delivered per second; – if they are not counted") { $0.rate(\.deliverGet) }
+            .number("OUT/s", 6, 3, "messages delivered per second; – if not reported") { $0.rate(\.deliverGet) }
                 .field("deliver")
                 .dimmedIfZero, by: .deliverRate
         ) { $0.written { Figures.rate($0.outRate) } },
         .init(
-            .number("ACK/s", 6, 5, "acknowledgements per second") { $0.rate(\.ack) }.field("ack").from(90).dimmedIfZero,
+            .number("ACK/s", 6, 8, "acknowledgements per second") { $0.rate(\.ack) }.field("ack").from(90).dimmedIfZero,
             by: .ackRate
         ) { $0.written { Figures.rate($0.ackRate) } },
         .init(
@@ -77,19 +97,11 @@ enum QueueRows {
                 .styled(.warning, if: \.lacksConsumer)
         },
         .init(
-            .picture("60s", 12, 6, "messages ready over the last 60 seconds, on one scale for the rows on the screen")
-                .wider((160, 16)).styled(.depth)
-        ) {
-            $0.sparklines { row, count in
-                TimeSeries.buckets(row.points, time: \.time, value: \.ready, end: row.seenAt, count: count)
-            }
-        },
-        .init(
             .picture("FEAT", 4, 11, "D durable, A auto-delete, X exclusive, + other arguments").from(wide)
                 .written(features).styled(.dim)
                 .spelled { queue in flags.filter { $0.isSet(queue) }.map(\.word) }),
         .init(
-            .count("TOTAL", 6, 8, "ready, unacknowledged and held together") { $0.messages }.from(wide).dimmedIfZero
+            .count("TOTAL", 6, 8, "total of ready, unacknowledged and held") { $0.messages }.from(wide).dimmedIfZero
                 .field("total", "all messages: ready, unacknowledged, delayed, dead letters"), by: .messages),
         .init(
             .count("HELD", 5, 9, "messages that a quorum queue delays or keeps as dead letters", \.heldBack).from(140)
@@ -126,21 +138,23 @@ enum QueueRows {
     static let plainColumns = all.map(\.plain)
 
     /// The field by which the broker sorts each column that is shown.
-    static let sortFields = all.filter(\.plain.isShown).map(\.sortField)
+    static let sortFields = all.filter(\.shown.isShown).map(\.sortField)
 
     static func rows(_ queues: [QueueInfo], _ state: any PanelContext) -> [Row<QueueRow>] {
         let (selected, consumers) = (state.monitor.queue.value?.id, state.monitor.queue.value?.consumerDetails)
         let context = QueueContext(state)
-        return queues.map { queue in
+        let showsVhost = state.monitor.showsVhost || queues.contains { $0.vhost !== queues[0].vhost }
+        let rows = queues.map { queue in
             var queue = queue
             // Only the detail of the selected queue has consumers.
             if let consumers, queue.id == selected { queue.consumerDetails = consumers }
             let row = QueueRow(queue, context)
             // The row gets no words: the listing makes them for the selected queue only.
             return Row(
-                .queue(queue.id), row, role: row.isProblem ? row.severity.role : .dim,
+                .queue(queue.id), row, showsVhost: showsVhost, role: row.isProblem ? row.severity.role : .dim,
                 isUrgent: row.severity == .critical || row.isStalled || row.overflows)
         }
+        return state.panel == .queues && state[QueuesPanel.self].isFolded ? QueueFamily.fold(rows, context) : rows
     }
 
     // MARK: Cells
@@ -168,7 +182,7 @@ enum QueueRows {
 
     /// The totals of the listed queues, not of the whole broker. A queue without figures adds nothing.
     static func totals(_ rows: [ObjectRow]) -> String {
-        let queues = rows.compactMap(\.queue)
+        let queues = rows.compactMap(\.queueRow).flatMap { [$0] + ($0.family?.members ?? []) }.map(\.queue)
         func sum(_ figure: (QueueInfo) -> Int?) -> Int? {
             let figures = queues.compactMap(figure)
             return figures.isEmpty && !rows.isEmpty ? nil : figures.reduce(0, &+)
@@ -209,12 +223,5 @@ extension RelatedObjects {
         let queues = loaded.filter(passes)
         guard !queues.isEmpty else { return Self() }
         return Self(lists: [List(title + scope, queues, QueueRows.columns) { QueueRow($0, QueueContext(state)) }])
-    }
-}
-
-extension ListPanel {
-    /// By default a tall screen shows the queues.
-    package static func relatedObjects(_ ref: ObjectRef, _ state: any PanelContext) -> RelatedObjects {
-        .queues("Queues", state)
     }
 }

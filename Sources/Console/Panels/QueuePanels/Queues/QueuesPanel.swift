@@ -4,8 +4,8 @@ package struct QueuesPanel: ListPanel, BackgroundPanel {
     package static let noTarget = "no queue is selected"
     package static let paneStarts = QueuePane.allCases.map(\.firstLine)
     package static let actions = PanelActions(
-        both: [.purgeQueue, .deleteQueue, .undo, .browse, .move, .bind, .publish],
-        list: [.mark, .markRange, .markAll, .invertMarks, .declareQueue, .copies],
+        both: [.purgeQueue, .deleteQueue, .undo, .browse, .move, .bind, .publish, .chartSpan],
+        list: [.mark, .markRange, .markAll, .invertMarks, .declareQueue, .copies, .openFile, .fold],
         detail: [.unbind, .addReplica, .removeReplica, .transferLeader])
 
     package static let listing = Listing(
@@ -17,6 +17,10 @@ package struct QueuesPanel: ListPanel, BackgroundPanel {
 
     /// The running move of messages.
     package var move: MoveUnderWay?
+    /// Whether retry and dead-letter queues are shown in the row of their work queue.
+    var isFolded = false
+    /// The path of the open queue, and when it was requested. Its lines are nil until they arrive.
+    var path: (queue: QueueID, askedAt: Duration, lines: Result<[ObjectDetail.Line], EndpointError>?)?
     /// The queue whose detail was last requested.
     private var requested: QueueID?
 
@@ -56,11 +60,6 @@ package struct QueuesPanel: ListPanel, BackgroundPanel {
         QueueCharts.all(ref, monitor)
     }
 
-    /// The list of queues is this panel already.
-    package static func relatedObjects(_ ref: ObjectRef, _ state: any PanelContext) -> RelatedObjects {
-        RelatedObjects()
-    }
-
     package static func detailHeight(_ state: any PanelContext) -> Int { QueueDetailView.paneRows(state) }
 
     package static func drawDetail(_ ref: ObjectRef, _ state: any PanelContext, _ canvas: inout Canvas) {
@@ -71,9 +70,19 @@ package struct QueuesPanel: ListPanel, BackgroundPanel {
     package mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect] {
         let wanted = state.queueToRead
         let isResting = wanted == nil || state.isSelectionResting
-        guard wanted != requested, isResting else { return [] }
+        guard wanted != requested, isResting else { return readPath(state) }
         requested = wanted
         return [.monitor(.select(wanted))]
+    }
+
+    /// Requests the path of the open queue once the queue itself has arrived, and again from time to time.
+    private mutating func readPath(_ state: any PanelContext) -> [PanelEffect] {
+        guard state.panel == .queues, let id = state.list.opened?.id, state.monitor.queue.value?.id == id,
+            !state.showsPast, state.canReadPaths,
+            path.map({ $0.queue != id || state.now - $0.askedAt > QueuePath.interval }) ?? true
+        else { return [] }
+        path = (id, state.now, path?.queue == id ? path?.lines : nil)
+        return [.request(ReadPath(queue: id, consumers: state.monitor.queue.value?.consumerDetails ?? []))]
     }
 
     package static func activity(_ state: any PanelContext) -> Activity? {

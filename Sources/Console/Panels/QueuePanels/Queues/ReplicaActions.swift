@@ -57,7 +57,7 @@ extension Precondition {
         if endpoint.changesReplicas { return nil }
         return endpoint.product == .rabbitMQ
             ? "\(endpoint.productTitle) changes members with rabbitmq-queues grow and shrink; "
-                + "the console needs 3.13 or later"
+                + "the console requires 3.13 or later"
             : "\(endpoint.productTitle) has no quorum queues"
     }
 
@@ -70,13 +70,13 @@ extension Precondition {
     }
 
     fileprivate static let quorumQueue = QueueCheck { queue, _ in
-        queue.type == .quorum ? nil : "only a quorum queue has members"
+        queue.type == .quorum ? nil : "only the members of a quorum queue can be changed here"
     }.need
 
     fileprivate static let nodeWithoutMember = QueueCheck { queue, state in
         let members = queue.members ?? []
         return state.monitor.cluster.nodes.allSatisfy { members.contains($0.name) }
-            ? "every node has a member already" : nil
+            ? "every node already has a member" : nil
     }.need
 
     fileprivate static let severalMembers = QueueCheck { queue, _ in
@@ -94,7 +94,7 @@ extension Mutation {
     static func addReplica(_ id: QueueID, node: String) -> Mutation {
         Mutation(
             words: Words(
-                verb: "add member of", inProgress: "Adding a member of", noun: "queue", title: "\(id.name) on \(node)"),
+                verb: "add member to", inProgress: "Adding a member of", noun: "queue", title: "\(id.name) on \(node)"),
             target: id,
             logged: ["node": .string(node)],
             perform: { context throws(EndpointError) in
@@ -108,7 +108,7 @@ extension Mutation {
     static func removeReplica(_ id: QueueID, node: String) -> Mutation {
         Mutation(
             words: Words(
-                verb: "remove member of", inProgress: "Removing the member of", noun: "queue",
+                verb: "remove member from", inProgress: "Removing a member from", noun: "queue",
                 title: "\(id.name) on \(node)"),
             target: id,
             logged: ["node": .string(node)],

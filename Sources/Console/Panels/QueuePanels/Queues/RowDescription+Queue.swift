@@ -1,18 +1,15 @@
 extension RowDescription {
     static let mirrorsAdvice = "Mirrored classic queues are deprecated: use a quorum queue."
 
-    /// The fewest and the most samples for a trend, and the smallest change per second that is one.
-    private static let trendSamples = 4...30
-    private static let leastTrend = 0.5
-
     /// The explanation of a queue: its problems, or else what it is for, or else its figures. `replicas` are its members.
     init(_ row: QueueRow, replicas: [ReplicaStatus] = []) {
         let lags = MemberLag.all(replicas)
         let lag = lags.isEmpty ? nil : MemberLag.sentence(lags, members: replicas.count)
         let first = row.problems.first.map { $0.cause.summary + "." } ?? Self.purpose(row)
         let more = [
-            row.problems.dropFirst().first.map { $0.cause.summary.capitalizedFirst + "." }, lag, Self.uncounted(row),
-            row.problems.first?.cause.outlook, row.purpose == .work && first == nil ? Self.trend(row) : nil,
+            row.problems.dropFirst().first.map { $0.cause.summary.capitalizedFirst + "." }, lag,
+            row.problems.first?.cause.outlook, Self.uncounted(row),
+            row.purpose == .work && first == nil ? Self.trend(row) : nil,
             row.queue.mirrors?.isEmpty == false ? Self.mirrorsAdvice : nil,
         ]
         self.init(
@@ -35,7 +32,7 @@ extension RowDescription {
         case .buffer: return "a buffer, no consumer needed: it keeps the latest messages and drops older ones."
         case .work, .deadLetters:
             return queue.messagesDelayed.flatMap {
-                $0 > 0 ? "\(Figures.messages($0)) delayed for a retry; no consumer gets them before their time." : nil
+                $0 > 0 ? "\(Figures.messages($0)) delayed for a retry; no consumer gets them until they are due." : nil
             }
         }
     }
@@ -45,25 +42,18 @@ extension RowDescription {
             \.0)
         let which =
             row.purpose == .work || row.queue.isStream
-            ? "dead letters, or those of AMQP 1.0, MQTT and stream clients" : "dead letters"
-        return parts.isEmpty ? nil : "Messages \(parts.joined(separator: " and ")): not counted (\(which))."
+            ? "dead letters, or AMQP 1.0, MQTT and stream traffic" : "dead letters"
+        return parts.isEmpty
+            ? nil
+            : "The \(parts.joined(separator: " and ")) rate\(parts.count == 1 ? " does" : "s do") not include \(which)."
     }
 
-    /// Whether the ready messages have been rising or falling throughout the last samples.
+    /// Nil without a steady change of at least a message in two seconds.
     private static func trend(_ row: QueueRow) -> String? {
-        // The samples that LavinMQ keeps of a queue have rates, but no counts.
-        let recent = row.points.suffix(trendSamples.upperBound).compactMap { both($0.ready, $0.time) }
-        // A stream keeps what was read, and delayed messages come back. A change that has stopped is no trend.
-        guard !row.queue.isStream, row.queue.heldBack == 0, recent.count >= trendSamples.lowerBound,
-            let (first, last) = both(recent.first, recent.last), last.1 > first.1, recent[recent.count - 3].0 != last.0
-        else { return nil }
-        let perSecond = (last.0 - first.0) / ((last.1 - first.1) / .seconds(1))
-        guard abs(perSecond) >= leastTrend,
-            zip(recent, recent.dropFirst()).allSatisfy({ ($1.0 - $0.0) * perSecond >= 0 })
-        else { return nil }
-        return perSecond > 0
-            ? "Growing by \(Figures.rate(perSecond))/s."
-            : "Draining by \(Figures.rate(-perSecond))/s; empty in about \(Figures.age(.seconds(last.0 / -perSecond)))."
+        let outlook = row.outlook
+        guard outlook.isSteady, let net = outlook.net, abs(net) >= 0.5 else { return nil }
+        return "\(net > 0 ? "Growing" : "Draining") by \(Figures.rate(abs(net)))/s"
+            + (outlook.text.isEmpty ? "." : "; \(outlook.text).")
     }
 
     private static func figures(_ row: QueueRow) -> String {

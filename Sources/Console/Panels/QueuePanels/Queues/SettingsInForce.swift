@@ -94,7 +94,7 @@ struct SettingsInForce {
             return "a \(type) queue ignores it"
         }
         if rules.source(of: setting) != source, let holding = rules[setting], holding != value {
-            return "the \(source == .policy ? "argument" : "policy")'s \(holding) holds"
+            return "the \(source == .policy ? "argument" : "policy")'s \(holding) takes precedence"
         }
         switch setting {
         case "alternate-exchange": return "only an exchange has it"
@@ -104,7 +104,7 @@ struct SettingsInForce {
         case "dead-letter-routing-key", "dead-letter-strategy":
             if rules.deadLetterExchange == nil { return "the queue has no dead-letter exchange" }
             let isVoid = setting == "dead-letter-strategy" && rules.wantsAtLeastOnce && !rules.refusesWhenFull
-            return isVoid ? "it needs the overflow reject-publish" : nil
+            return isVoid ? "it requires overflow=reject-publish" : nil
         default: return nil
         }
     }

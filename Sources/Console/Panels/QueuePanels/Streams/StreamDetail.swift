@@ -16,7 +16,7 @@ extension ObjectDetail {
             stream.readers, others: consumers?.filter { stream.readers == nil || $0.channelDetails?.name != nil })
         if let publishers = stream.publishers { add(publishers) }
         if stream.readers == nil, state.monitor.capabilities?.product == .rabbitMQ {
-            lines.append(.row("Offsets of readers need the plugin rabbitmq_stream_management.", .dim, nil))
+            lines.append(.row("Reader offsets require the rabbitmq_stream_management plugin.", .dim, nil))
         }
         add(arguments: queue.arguments, "ARGUMENTS")
         lines += [.empty, .row("→ the queue, with bindings and rates", .text, Link(opens: .queue(queue.id)))]
@@ -60,7 +60,9 @@ extension ObjectDetail {
                     reader.title, reader.offset, reader.lag, Self.title(reader.connection) + note, reader.connection)
             }
             + (others ?? []).map {
-                row($0.consumerTag, nil, nil, "\(Self.title($0.channelDetails)), offset not told", $0.channelDetails)
+                row(
+                    $0.consumerTag, nil, nil, "\(Self.title($0.channelDetails)), offset not reported",
+                    $0.channelDetails)
             }
         let heads = Self.columns("NAME", ["OFFSET", "LAG"], "CLIENT")
         lines += [.row(rows.isEmpty ? others == nil ? "Loading …" : "none" : heads, .dim, nil)] + rows

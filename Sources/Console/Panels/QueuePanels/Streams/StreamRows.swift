@@ -3,7 +3,7 @@ enum StreamRows {
     static let columns: [Column<StreamInfo>] = [
         .field("name", "the stream's full name", text: \.queue.name).searched,
         .field("vhost", "the vhost it is in", text: \.queue.vhost),
-        .name("STREAM", 20, "the stream's name", \.queue.name),
+        .name("STREAM", 20, "the stream's name", \.queue.name).keptWhole,
         .count(
             "MSGS", 6, 0, "the messages that it keeps, and on RabbitMQ the offsets that readers have stored",
             \.queue.messages
@@ -13,12 +13,12 @@ enum StreamRows {
             \.queue.messageStats?.publish?.rate),
         .count("READERS", 8, 1, "its consumers, over AMQP or the stream protocol", \.queue.consumers)
             .field("readers", "its consumers"),
-        .count("LAG", 6, 0, "the messages that its slowest reader over the stream protocol is behind", \.lag)
+        .count("LAG", 6, 0, "how many messages its slowest stream protocol reader is behind", \.lag)
             .field("lag", "how far its slowest reader is behind"),
         .count("PUBS", 5, 4, "its publishers over the stream protocol", \.publishers?.count),
         .count("SEGS", 5, 5, "its segment files; retention deletes whole segments", \.segments)
             .field("segments", "its segment files"),
-        .count("MEMBERS", 8, 3, "its members that are up, of all", \.queue.online?.count)
+        .count("MEMBERS", 8, 3, "running members / all members", \.queue.online?.count)
             .written { both($0.queue.online, $0.queue.members).map { "\($0.count)/\($1.count)" } }
             .styled(.warning) { !$0.downMembers.isEmpty },
         .text("RETENTION", 20, 6, "the age and the size above which old segments are deleted") {
@@ -38,7 +38,7 @@ enum StreamRows {
         guard stream.downMembers.isEmpty else {
             return ("\(name): no member runs on \(stream.downMembers.joined(separator: ", ")).", .warning)
         }
-        let growth = stream.retention == nil ? " Without a limit of age or size it grows until the disk is full." : ""
+        let growth = stream.retention == nil ? " Without an age or size limit it grows until the disk is full." : ""
         guard let slowest = stream.readers?.max(by: { $0.lag ?? 0 < $1.lag ?? 0 }), let lag = slowest.lag, lag > 0
         else {
             return (

@@ -65,7 +65,7 @@ extension Action {
     /// In the Queues panel it stands in for ``browse`` on a stream.
     static let readStream = Action(
         name: "read", defaultKeys: ["m"], label: "read",
-        description: "read the stream from an offset or a time; takes nothing out",
+        description: "read the stream from an offset or a time; removes nothing",
         group: .list, needsSelection: true, footerRank: 2, naming: .target,
         run: { state in
             state.act(on: state.targetStream ?? state.targetQueue) {

@@ -44,7 +44,7 @@ struct ChannelLeak: Rule {
         "opens channels and never closes them: \(channels.grouped) open"
             + (perSecond > 0 ? ", +\(perSecond.perSecond)" : "")
     }
-    var evidence: [String] { ["The number of its channels only rises, and most of them have no consumer."] }
+    var evidence: [String] { ["Its channel count keeps rising, and most channels have no consumer."] }
 
     var outlook: String? {
         guard let limit, perSecond > 0 else { return nil }
@@ -55,7 +55,7 @@ struct ChannelLeak: Rule {
     var remedies: [Remedy] {
         [
             Remedy("Make the application reuse a channel, or close each one."),
-            Remedy(.closeConnection, "Close the connection to free the channels until then."),
+            Remedy(.closeConnection, "Until then, close the connection to free the channels."),
         ]
     }
 }

@@ -42,10 +42,10 @@ struct ClientIDClash: Rule {
     }
 
     var evidence: [String] {
-        ["The same ID has had one new connection after another, each only seconds after the last."]
+        ["New connections with the same client ID keep arriving, only seconds apart."]
     }
     var outlook: String? {
-        "Each of two such clients is offline while the other is connected, and misses its messages."
+        "While one of the two clients is connected, the other is offline and misses its messages."
     }
 
     var remedies: [Remedy] {

@@ -93,7 +93,7 @@ struct ConnectionChurn: Rule {
 
     var evidence: [String] {
         ["Its connections last only seconds, so the list of connections misses most of them."]
-            + (brokerPerSecond.map { ["The whole broker accepts \($0.perSecond)."] } ?? [])
+            + (brokerPerSecond.map { ["Across all clients, new connections arrive at \($0.perSecond)."] } ?? [])
     }
 
     var remedies: [Remedy] {

@@ -61,7 +61,7 @@ struct QueueLeak: Rule {
     var size: Double { perSecond }
 
     var summary: String {
-        "\(client?.name ?? "a client") leaks queues: \(queues.grouped) with such names"
+        "\(client?.name ?? "a client") leaks queues: \(queues.grouped) with similar names"
             + (perSecond > 0 ? ", +\(perSecond.perSecond)" : "")
     }
 
@@ -69,7 +69,7 @@ struct QueueLeak: Rule {
         [
             "Their names are generated, and \(withConsumers == 0 ? "none" : withConsumers.grouped) of them \(withConsumers > 1 ? "have" : "has") a consumer."
         ]
-            + (client == nil ? ["The broker does not say which client has declared them."] : [])
+            + (client == nil ? ["The broker does not report which client declared them."] : [])
     }
 
     var outlook: String? { "Each takes memory, and collects messages if it is bound." }

@@ -12,6 +12,6 @@ struct BrokerUnreachable: Rule {
     }
 
     var summary: String { reason }
-    var evidence: [String] { ["The other problems are those of its last answer."] }
-    var remedies: [Remedy] { [Remedy("Check the network and the login, and whether the broker runs.")] }
+    var evidence: [String] { ["Any other problems shown are based on its last response."] }
+    var remedies: [Remedy] { [Remedy("Check the network, the credentials, and that the broker is running.")] }
 }

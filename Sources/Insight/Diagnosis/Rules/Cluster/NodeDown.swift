@@ -34,14 +34,14 @@ struct NodeDown: Rule {
         let observer = node.seenFrom.map { $0.isEmpty ? "the nodes that were asked" : $0 }
         return switch node.state {
         case .minority: "cannot reach a majority of the nodes"
-        case .cutOff where node.isSplit == true: "split brain: it has stayed apart since a partition"
+        case .cutOff where node.isSplit == true: "split brain: it has not rejoined since a partition"
         case .cutOff: "cut off from \(observer ?? "the other nodes")"
         case .silent: "silent: it does not answer" + (observer.map { " " + $0 } ?? "")
         case .down: "down" + (observer.map { ", or cut off from " + $0 } ?? "")
         case .stopped: "stopped on purpose"
-        case .draining: "in maintenance: takes no clients"
-        case .stray: "stray: it answers as a cluster of its own"
-        case .degraded: "degraded: its members of quorum queues do not run"
+        case .draining: "in maintenance: refuses clients"
+        case .stray: "stray: it is running as a separate cluster"
+        case .degraded: "degraded: its quorum queue members are not running"
         default: node.state.rawValue
         }
     }
@@ -56,14 +56,15 @@ struct NodeDown: Rule {
     var outlook: String? {
         if node.isSplit == true || hasMnesia && node.state == .cutOff {
             return
-                "Both sides accept messages for mirrored queues. The side that restarts loses its own, also under autoheal."
+                "Both sides accept messages for mirrored queues. "
+                + "The side that restarts loses its messages, even with autoheal."
         }
-        if node.state == .degraded { return "Its quorum queues can bear one failure less." }
+        if node.state == .degraded { return "Its quorum queues can tolerate one less failure." }
         if serving * 2 > nodes {
-            return "Quorum queues go on with their other members."
+            return "Quorum queues continue with their other members."
                 + (node.state == .draining ? "" : " Classic queues on this node are unavailable.")
         }
-        return away * 2 >= nodes ? "Without a majority, quorum queues and changes of the topology wait." : nil
+        return away * 2 >= nodes ? "Without a majority, quorum queues and topology changes are blocked." : nil
     }
 
     var remedies: [Remedy] {

@@ -15,6 +15,6 @@ struct Partition: Rule {
     }
 
     var summary: String { "cannot reach \(unreachable.listed)" }
-    var evidence: [String] { ["The nodes run, but the network between them does not work, or did not."] }
+    var evidence: [String] { ["The nodes are running, but the network between them is or was down."] }
     var remedies: [Remedy] { [Remedy(.restartNode, "Repair the network between the nodes.")] }
 }

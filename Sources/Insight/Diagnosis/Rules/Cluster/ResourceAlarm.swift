@@ -29,7 +29,7 @@ struct ResourceAlarm: Rule {
     }
 
     var outlook: String? {
-        "Publishers wait until the alarm clears. Consumers go on, unless they share a connection with a publisher."
+        "Publishers wait until the alarm clears. Consumers continue, unless they share a connection with a publisher."
     }
     var remedies: [Remedy] {
         [Remedy("Consume or purge the largest queues, or give the node more \(resources.listed).")]

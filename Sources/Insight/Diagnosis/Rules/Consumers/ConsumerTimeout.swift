@@ -51,7 +51,7 @@ struct ConsumerTimeout: Rule {
     var summary: String {
         let (name, timeout) = (client?.name ?? "its consumer", timeoutSeconds.asAge)
         return hasTimedOut
-            ? "\(name) exceeded the consumer timeout of \(timeout), and has started the same message again"
+            ? "\(name) exceeded the consumer timeout of \(timeout), and is processing the same message again"
             : "\(name) has held a message for \(heldSeconds.asAge), and is about to exceed the consumer timeout of \(timeout)"
     }
 

@@ -52,7 +52,7 @@ struct HoardingConsumer: Rule {
             "It acknowledges \(acksPerSecond.perSecond). The other consumers hold \(heldByOthers.grouped) together, and nothing is ready."
         ]
     }
-    var outlook: String? { "Alone, it needs at least \((Double(held) / acksPerSecond).asAge) for them." }
+    var outlook: String? { "On its own, it needs at least \((Double(held) / acksPerSecond).asAge) to finish." }
 
     var remedies: [Remedy] {
         [

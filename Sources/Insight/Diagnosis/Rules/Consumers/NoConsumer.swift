@@ -74,7 +74,7 @@ struct NoConsumer: Rule {
             "It has had no consumer and no delivery for \(secondsAlone.asAge).",
             wasConsumed
                 ? "Before that, consumers took its messages."
-                : "The broker has no record of a consumer, since it last started.",
+                : "The broker has no record of a consumer since it last started.",
         ]
     }
 
@@ -90,7 +90,7 @@ struct NoConsumer: Rule {
         }
         return wasConsumed
             ? [
-                Remedy("Start its consumers again; their logs say why they left."),
+                Remedy("Start its consumers again; their logs may say why they left."),
                 Remedy(.move, "Move the messages to another queue."),
             ]
             : [

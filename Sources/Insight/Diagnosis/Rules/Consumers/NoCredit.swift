@@ -31,7 +31,7 @@ struct NoCredit: Rule {
     var summary: String {
         "\(clients.map(\.name).listed) has granted no credit for \(seconds.asAge), so it gets nothing: \(ready.grouped) ready"
     }
-    var evidence: [String] { ["Its AMQP 1.0 link is attached, holds no message and has a credit of 0."] }
+    var evidence: [String] { ["Its AMQP 1.0 link is attached, holds no messages and has a credit of 0."] }
     var outlook: String? { forecast?.sentence }
 
     var remedies: [Remedy] {

@@ -58,13 +58,13 @@ struct RedeliveryLoop: Rule {
     }
 
     var outlook: String? {
-        "It goes on until the message is removed or reaches a delivery limit. A restart of the consumer does not end it."
+        "It continues until the message is removed or reaches a delivery limit. Restarting the consumer does not help."
     }
 
     var remedies: [Remedy] {
         [
-            Remedy("Make the consumer reject the message without requeueing it, into a dead-letter queue."),
-            Remedy(.browse, "Stop the consumer, then find the message at the head of the queue and move it away."),
+            Remedy("Make the consumer reject the message without requeueing, so it goes to a dead-letter queue."),
+            Remedy(.browse, "Stop the consumer, then find the message at the head of the queue and move it elsewhere."),
         ]
     }
 }

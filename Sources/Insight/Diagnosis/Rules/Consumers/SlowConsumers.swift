@@ -50,7 +50,7 @@ struct SlowConsumers: Rule {
 
     var summary: String {
         if let starved {
-            return "messages of a higher priority keep its consumers busy: \(starved.grouped) others never get a turn"
+            return "higher-priority messages keep its consumers busy: \(starved.grouped) others never get a turn"
         }
         let rates = outPerSecond.map { " (\(Figures.rate($0)) of \(($0 + growthPerSecond).perSecond))" } ?? ""
         return "consumers are slower than publishers\(rates): \(ready.grouped) ready, +\(growthPerSecond.perSecond)"
@@ -61,11 +61,11 @@ struct SlowConsumers: Rule {
     var evidence: [String] {
         let who =
             consumers == 0
-            ? "Clients that poll take" : consumers == 1 ? "Its consumer takes" : "Its \(consumers) consumers take"
-        return ["The backlog has grown throughout, by \(growthPerSecond.perSecond)."]
+            ? "Polling clients take" : consumers == 1 ? "Its consumer takes" : "Its \(consumers) consumers take"
+        return ["The backlog has grown continuously, by \(growthPerSecond.perSecond)."]
             + [
                 outPerSecond.map { "\(who) \($0.perSecond)." }
-                    ?? "The broker does not count the deliveries to its consumers."
+                    ?? "The broker does not report deliveries to its consumers."
             ]
     }
 
@@ -78,7 +78,7 @@ struct SlowConsumers: Rule {
 
     var remedies: [Remedy] {
         if starved != nil {
-            return [Remedy("Give the work of the high priority a queue of its own, or add consumers.")]
+            return [Remedy("Give high-priority messages their own queue, or add consumers.")]
         }
         guard let out = outPerSecond, consumers > 0 else { return [Remedy("Add consumers, or make them faster.")] }
         let needed = min(1e6, Double(consumers) * (out + growthPerSecond) / out).rounded(.down) + 1

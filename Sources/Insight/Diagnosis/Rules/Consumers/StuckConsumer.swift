@@ -100,7 +100,7 @@ struct StuckConsumer: Rule {
                 "\(silence) \(holders.count) of \(consumers.counting("consumer")), which hold \(held.counting("message"))"
                 + backlog
         }
-        let others = consumers == 2 ? "; the other consumer works" : "; the other \(consumers - 1) work"
+        let others = consumers == 2 ? "; the other consumer is working" : "; the other \(consumers - 1) are working"
         return "\(silence) \(holders[0].client?.name ?? "its consumer"), which holds \(held.counting("message"))"
             + (consumers > 1 && acksPerSecond > 0 ? others : backlog)
     }
@@ -114,7 +114,7 @@ struct StuckConsumer: Rule {
         }
         return lines
             + (usualSeconds > 0
-                ? ["Until then, no message was held for much more than \((usualSeconds + 10).asAge)."] : [])
+                ? ["Before that, no message was held for much more than \((usualSeconds + 10).asAge)."] : [])
     }
 
     var outlook: String? {

@@ -54,6 +54,6 @@ struct UnackedGrowth: Rule {
     }
 
     var remedies: [Remedy] {
-        [Remedy("Make the consumer ack or reject on every path, also after an error, and give it a prefetch.")]
+        [Remedy("Make the consumer ack or reject every message, even after an error, and set a prefetch.")]
     }
 }

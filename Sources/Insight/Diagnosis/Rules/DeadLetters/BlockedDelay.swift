@@ -46,17 +46,18 @@ struct BlockedDelay: Rule {
 
     var evidence: [String] {
         ["This delay queue has no TTL of its own, and only the message at its head can expire."]
-            + (usualSeconds.map { ["Before, messages left it after about \($0.asAge)."] } ?? [])
+            + (usualSeconds.map { ["Previously, messages left it after about \($0.asAge)."] } ?? [])
     }
 
     var outlook: String? {
-        "\(targets.isEmpty ? "Its target" : targets.listed) gets nothing until the first message expires, and then all at once."
+        "\(targets.isEmpty ? "Its target" : targets.listed) gets nothing until the first message expires, "
+            + "and then everything at once."
     }
 
     var remedies: [Remedy] {
         [
             Remedy(.browse, "Look at the first message, and move it to a queue of its own."),
-            Remedy("Use one queue with a TTL for each delay."),
+            Remedy("Use a separate queue with its own TTL for each delay."),
         ]
     }
 }

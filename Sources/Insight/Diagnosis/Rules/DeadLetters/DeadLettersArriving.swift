@@ -108,7 +108,7 @@ struct DeadLettersArriving: Rule {
     var evidence: [String] {
         [
             perSecond == 0
-                ? "They came at once, and no more are arriving."
+                ? "They arrived all at once, and no more are arriving."
                 : "It holds \(count.counting("message")), keeps growing and has no consumer."
         ]
     }

@@ -23,7 +23,7 @@ struct DeadLettersKeptBack: Rule {
 
     private var target: String { exchange.isEmpty ? "the default exchange" : exchange }
 
-    var summary: String { "\(count.counting("dead letter")) cannot leave: no queue behind \(target) takes them" }
+    var summary: String { "\(count.counting("dead letter")) cannot leave: no queue bound to \(target) takes them" }
     var evidence: [String] { ["The queue keeps each dead letter until a target queue has confirmed it."] }
     var outlook: String? { "They count towards the length limit, and a purge deletes them." }
     var remedies: [Remedy] { [Remedy("Check that \(target) exists, and routes them to a queue that has room.")] }

@@ -67,5 +67,5 @@ struct DeadLettersLost: Rule {
         ]
     }
 
-    var remedies: [Remedy] { [fate.remedy, Remedy("Find out in the consumer's log why they fail.")].compactMap { $0 } }
+    var remedies: [Remedy] { [fate.remedy, Remedy("Check the consumer's log for the cause.")].compactMap { $0 } }
 }

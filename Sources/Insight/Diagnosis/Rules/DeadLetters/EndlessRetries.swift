@@ -85,7 +85,7 @@ struct EndlessRetries: Rule {
     var size: Double { failuresPerSecond }
 
     var summary: String {
-        retryQueue.map { "\(waiting.counting("message")) circle through \($0) without end: retries never succeed" }
+        retryQueue.map { "\(waiting.counting("message")) loop through \($0) endlessly: retries never succeed" }
             ?? "\(waiting.counting("message")) keep failing their delayed retries, which never succeed"
     }
 
@@ -102,8 +102,10 @@ struct EndlessRetries: Rule {
         [
             Remedy(
                 retryQueue == nil
-                    ? "Make the consumer reject a message after some attempts: a nack does not count towards the delivery limit."
-                    : "Make the consumer give up after some attempts (count in x-death), and park the message in another queue."
+                    ? "Make the consumer reject a message after a few attempts: "
+                        + "a nack does not count towards the delivery limit."
+                    : "Make the consumer give up after a few attempts (see the x-death count), "
+                        + "and park the message in another queue."
             )
         ]
     }

@@ -72,19 +72,20 @@ struct QueueFull: Rule {
                     ? "new messages are refused"
                     : "each new message \(fate.isLost ? "drops" : "dead-letters") the oldest")
         }
-        if refuses { return full + "refuses \(rate) of the publishes" }
+        if refuses { return full + "refuses publishes at \(rate)" }
         return full + (fate.isLost ? "drops its oldest and loses \(rate)" : "dead-letters its oldest, \(rate)")
     }
 
     var evidence: [String] {
         guard !keepsLatest else { return ["Its length limit is 1, so each new message replaces the one before."] }
         return [
-            perSecond.map { "\($0.perSecond) more arrive than are delivered, and the queue does not grow." },
+            perSecond.map { "Arrivals exceed deliveries by \($0.perSecond), yet the queue does not grow." },
             outPerSecond.map {
                 $0 > 0 ? "Its consumers take \($0.perSecond), which is too slow." : "Nothing is being delivered."
             },
             refuses
-                ? "Only publishers that use confirms learn of a refusal. Other queues keep their copies, so a retry makes duplicates there."
+                ? "Only publishers that use confirms learn of a refusal. "
+                    + "Other queues keep their copies, so a retry creates duplicates there."
                 : "The oldest messages \(fate.isLost ? "are lost" : "are not lost"): \(fate.clause).",
         ].compactMap { $0 }
     }

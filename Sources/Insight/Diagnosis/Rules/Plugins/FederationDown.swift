@@ -32,5 +32,5 @@ struct FederationDown: Rule {
     var size: Double { Double(resources.count) }
     var evidence: [String] { ["Not running: \(resources.count.counting("link")) to this upstream."] }
     var outlook: String? { "No messages arrive from the upstream. They wait there, as long as its limits allow." }
-    var remedies: [Remedy] { [Remedy("Check that the upstream can be reached, and its login.")] }
+    var remedies: [Remedy] { [Remedy("Check that the upstream is reachable and the credentials are correct.")] }
 }

@@ -52,7 +52,7 @@ struct ShovelStopped: Rule {
             Remedy(
                 isBlocked
                     ? "Clear the alarm of the destination broker."
-                    : "Check that both of its addresses can be reached, and their logins.")
+                    : "Check that its source and destination are reachable and the credentials are correct.")
         ]
     }
 }

@@ -38,9 +38,9 @@ struct StreamDuplicates: Rule {
     var clients: [Client] { client.map { [$0] } ?? [] }
     var size: Double { perSecond }
     var summary: String {
-        "\(perSecond.perSecond) from \(client?.name ?? name) are confirmed, and dropped as duplicates"
+        "messages from \(client?.name ?? name) are confirmed but dropped as duplicates, \(perSecond.perSecond)"
     }
-    var evidence: [String] { ["The confirms of the publisher \"\(name)\" keep rising, and the stream does not grow."] }
+    var evidence: [String] { ["The publisher \"\(name)\" keeps getting confirms, but the stream does not grow."] }
     var outlook: String? {
         "Its messages are dropped until its publishing IDs pass the highest one that the stream has stored."
     }

@@ -48,7 +48,7 @@ struct StreamLag: Rule {
         let reader = client?.name ?? "a reader"
         return isOvertaken
             ? "retention has overtaken \(reader): it will skip \((lag - (retained ?? 0)).counting("message"))"
-            : "\(reader) is \(lag.counting("message")) behind, and falls back by \(growthPerSecond.perSecond)"
+            : "\(reader) is \(lag.counting("message")) behind, and the lag grows by \(growthPerSecond.perSecond)"
     }
 
     var size: Double { Double(lag) }

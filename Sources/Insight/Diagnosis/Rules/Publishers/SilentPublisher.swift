@@ -64,12 +64,12 @@ struct SilentPublisher: Rule {
     }
 
     var evidence: [String] {
-        ["Until then, messages came without a break."]
+        ["Before that, messages arrived continuously."]
             + (clients.isEmpty
-                ? [] : ["Still connected, and no longer publishing: \(clients.map(\.name).distinctNames.listed)."])
+                ? [] : ["Still connected, but no longer publishing: \(clients.map(\.name).distinctNames.listed)."])
     }
 
     var remedies: [Remedy] {
-        [Remedy("Check the publisher, and its own source of data. If the pause is expected, mute this problem.")]
+        [Remedy("Check the publisher and its data source. If the pause is expected, mute this problem.")]
     }
 }

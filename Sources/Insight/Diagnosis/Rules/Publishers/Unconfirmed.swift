@@ -29,6 +29,6 @@ struct Unconfirmed: Rule {
 
     var clients: [Client] { [client] }
     var summary: String { "waits for \(waiting.counting("confirm")), and none has arrived for \(seconds.asAge)" }
-    var evidence: [String] { ["A queue that it publishes to does not answer."] }
+    var evidence: [String] { ["A queue that it publishes to is not responding."] }
     var remedies: [Remedy] { [Remedy("Check the nodes of the queues that it publishes to, and their disks.")] }
 }

@@ -82,7 +82,7 @@ struct Unroutable: Rule {
     var evidence: [String] {
         [
             isReturned
-                ? "The publisher sets the flag mandatory, so it gets them back."
+                ? "The publisher sets the mandatory flag, so it gets them back."
                 : "The broker confirms these messages, so the publisher does not notice."
         ]
     }

@@ -4,8 +4,8 @@ import WarrenReports
 struct AttentionBox: BoxView {
     /// The last line, which counts what is no alarm.
     static let rest = ObjectRef(.diagnosis, ObjectID(vhost: "", name: ""))
-    /// A narrower box gives each problem two lines.
-    private static let oneLineWidth = 66
+    /// With less room beside the name, each problem gets two lines.
+    private static let wordsWidth = 54
 
     private let state: any PanelContext
     private let lines: [Verdict.Line]
@@ -17,7 +17,10 @@ struct AttentionBox: BoxView {
         let width = state.panelSize.columns - 4
         (self.state, lines) = (state, state.verdict.alarms.filter { $0.problem.kind != .brokerUnreachable })
         trouble = state.problem.map { TextWidth.wrap($0, width - 2, limit: 3) } ?? []
-        height = width < Self.oneLineWidth ? 2 : 1
+        // A name is never cut for the words beside it, so a long one leaves them a line of their own.
+        let name = lines.prefix(4).widest(\.problem.title)
+        let hasSpareRows = 2 * lines.count < state.panelSize.rows / 4
+        height = width - name < Self.wordsWidth || hasSpareRows && name > width / 4 ? 2 : 1
     }
 
     private var hasRest: Bool { lines.isEmpty ? trouble.isEmpty : !remarks.isEmpty }
@@ -62,14 +65,13 @@ struct AttentionBox: BoxView {
         let hints = shown.map { state.isSnapshot ? nil : hint($0) }
         let keys = hints.widest { $0.map { "  \($0.key) \($0.label)" } ?? "" }
         let end = width - keys - max(3, ages.widest { $0 })
-        // The name gives way to the words, down to a part that can still be recognized.
-        let name = min(
-            names.widest { $0 }, height == 2 ? end - 3 : max(end / 4, end - 5 - shown.widest(\.problem.cause.summary)))
+        let name = min(names.widest { $0 }, height == 2 ? end - 3 : end / 2)
+        let cut = TextWidth.cutDistinct(names, name)
         for (place, line) in shown.enumerated() {
             let (area, role) = (slots[place].area, isOld ? .stale : line.severity.role)
             canvas.put(line.severity.sign, role, column: 0, row: area.row)
-            canvas.put(names[place], role, column: 2, row: area.row, cell: name, alignsRight: false)
-            let (start, limit) = height == 2 ? (0, width) : (name + 4, end - 1)
+            canvas.put(cut[place], role, column: 2, row: area.row, cell: name, alignsRight: false)
+            let (start, limit) = height == 2 ? (width < 100 ? 0 : 4, width) : (name + 4, end - 1)
             let words = state.nodeNames.fit(line.problem.cause.summary, limit - start)
             let effects = Self.effects(of: line)
             // Without a line of its own, an effect that makes the cause critical comes first.

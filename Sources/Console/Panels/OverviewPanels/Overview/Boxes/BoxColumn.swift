@@ -28,12 +28,20 @@ struct BoxColumn<Item> {
         return column
     }
 
-    /// Draws the heads, and below them a row for each item: its name and the columns that fit.
-    static func drawTable(_ items: [Item], _ all: [BoxColumn], _ canvas: inout Canvas, name: (Item) -> Phrase) {
+    /// Draws the heads, and below them a row for each item: its vhost if there are `vhosts`, its name, and the columns that fit beside that.
+    static func drawTable(
+        _ items: [Item], _ all: [BoxColumn], vhosts: [String] = [], keepsNames: Bool = true, _ canvas: inout Canvas,
+        name: (Item) -> Phrase
+    ) {
         let (gap, names) = (2, items.map(name))
         let longest = max(4, names.widest(\.text))
         var columns = all
-        var spare = canvas.size.columns - min(longest, max(12, canvas.size.columns / 4))
+        let vhost = vhosts.isEmpty ? 0 : max(5, min(vhosts.widest { $0 }, canvas.size.columns - longest - 42, 20))
+        let start = vhosts.isEmpty ? 0 : vhost + 1
+        // The name gets the room first, except that of one figure. The long name of a client gives way sooner.
+        var spare =
+            canvas.size.columns - start
+            - min(longest, keepsNames ? canvas.size.columns - start - 7 : max(12, canvas.size.columns / 2))
         var kept: Set<Int> = []
         for place in all.indices.sorted(by: { all[$0].need < all[$1].need }) {
             if let text = all[place].text {
@@ -44,16 +52,22 @@ struct BoxColumn<Item> {
             kept.insert(place)
         }
         columns = kept.sorted().map { columns[$0] }
-        let used = columns.reduce(0) { $0 + $1.width + gap }
+        let used = columns.reduce(start) { $0 + $1.width + gap }
         let growing = columns.count(where: \.grows)
         let nameWidth = growing == 0 ? canvas.size.columns - used : min(longest, canvas.size.columns - used)
-        canvas.put("NAME", .header, column: 0, row: 0)
-        for (line, name) in names.enumerated() {
-            canvas.put(name.text, name.role, column: 0, row: line + 1, cell: nameWidth, alignsRight: false)
+        for (line, text)
+            in (vhosts.isEmpty
+            ? [] : ["VHOST"] + TextWidth.cutDistinct(vhosts, vhost, cut: { TextWidth.cutEnd($0, $1) })).enumerated()
+        {
+            canvas.put(text, line == 0 ? .header : .dim, column: 0, row: line)
         }
-        var pen = nameWidth + gap
+        canvas.put("NAME", .header, column: start, row: 0)
+        for (line, text) in TextWidth.cutDistinct(names.map(\.text), nameWidth).enumerated() {
+            canvas.put(text, names[line].role, column: start, row: line + 1)
+        }
+        var pen = start + nameWidth + gap
         for column in columns {
-            let width = column.width + (column.grows ? (canvas.size.columns - used - nameWidth) / growing : 0)
+            let width = column.width + (column.grows ? min(20, (canvas.size.columns - used - nameWidth) / growing) : 0)
             canvas.put(column.head, .header, column: pen, row: 0, cell: width, alignsRight: column.alignsRight)
             for (line, item) in items.enumerated() {
                 column.draw(item, Rect(column: pen, row: line + 1, columns: width, rows: 1), &canvas)

@@ -30,6 +30,8 @@ struct ClientsBox: BoxView {
             .number("IN/s", need: 0) { (Figures.rate($0.messageStats?.publish?.rate), .text) },
             .number("OUT/s", need: 1) { (Figures.rate($0.messageStats?.deliverGet?.rate), .text) },
         ]
-        BoxColumn.drawTable(shown, columns, &canvas) { ($0.title, state.problems.of($0).first?.severity.role ?? .text) }
+        BoxColumn.drawTable(shown, columns, keepsNames: false, &canvas) {
+            ($0.title, state.problems.of($0).first?.severity.role ?? .text)
+        }
     }
 }

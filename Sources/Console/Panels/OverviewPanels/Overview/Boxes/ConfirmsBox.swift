@@ -22,12 +22,12 @@ struct ConfirmsBox: BoxView {
             return drawCharts(rows: lines.count..<max(lines.count, size.rows), &canvas)
         }
         if let gap = monitor.ratesGap { return canvas.putEmpty("Unknown: \(gap)") }
-        // From four rows on, the waiting publishes have a chart that names them.
-        var lines = [counts(width: size.columns, withWaiting: size.rows < 4)]
+
+        var lines = [counts(width: size.columns)]
         if size.rows >= 3, summary != nil {
-            lines.append([(unsafe(width: size.columns) ?? "every publisher is confirmed", .dim)])
+            lines.append([(unsafe(width: size.columns) ?? "all publishers use confirms", .dim)])
             if summary?.unsafe.isEmpty == true, summary?.confirming == 0 {
-                lines[1] = [("no channel asks for them", .dim)]
+                lines[1] = [("no channel uses confirms", .dim)]
             }
         }
         let top = max(1, size.rows - lines.count)
@@ -40,27 +40,21 @@ struct ConfirmsBox: BoxView {
         let rate = stats?.confirm?.rate ?? summary?.rate ?? state.monitor.rate(\.confirm)
         let countsFrames = state.monitor.capabilities?.product == .lavinMQ
         let name = countsFrames ? "ack frames" : canvas.size.columns < 30 ? "rate" : "confirmed"
-        var plots = [
-            Plot(
-                name: name, latest: Figures.perSecond(rate), role: .confirm,
-                remarks: summary.map { [($0.confirming.counting("channel"), .dim)] } ?? [],
-                values: state.traffic(\.totals.confirm))
-        ]
-        if let waiting = summary?.waiting, rows.count >= 2 {
-            plots.append(
-                Plot(
-                    name: "waiting", latest: Figures.count(waiting), role: .ack,
-                    values: state.traffic(\.waiting)))
-        }
+        let channels: [Phrase] = summary.map { [($0.confirming.counting("channel"), .dim)] } ?? []
+        let plot = Plot([state.traffic(name, rate, .confirm, \.confirm)], .perSecond, remarks: channels)
         let area = Rect(column: 0, row: rows.lowerBound, columns: canvas.size.columns, rows: rows.count)
-        Plot.stack(plots, in: area, &canvas)
+        if rows.count == 1 {
+            Plot.list([plot], in: area, &canvas)
+        } else {
+            plot.draw(in: area, axis: state.trafficAxis, &canvas)
+        }
     }
 
     /// Waiting publishes, then late channels and refused publishes. A count that tells of trouble is never left out.
-    private func counts(width: Int, withWaiting: Bool) -> [Phrase] {
+    private func counts(width: Int) -> [Phrase] {
         guard let summary else { return [(state.monitor.channels.absence ?? "Loading …", .dim)] }
         guard let count = summary.waiting else {
-            return [(width < 40 ? "waiting: not counted" : "LavinMQ counts no waiting and no nacks", .dim)]
+            return [(width < 40 ? "waiting: not reported" : "LavinMQ does not report waiting or nacks", .dim)]
         }
         let waiting: Phrase = ("\(Figures.count(count)) waiting", .text)
         let troubles: [Phrase] = [
@@ -69,7 +63,7 @@ struct ConfirmsBox: BoxView {
         ]
 
         let urgent = troubles.filter { $0.role == .warning }
-        guard withWaiting else { return urgent + troubles.filter { $0.role != .warning } }
+
         let fits = TextWidth.of(waiting.text + troubles[0].text + troubles[1].text) + 4 <= width
         return fits || urgent.isEmpty ? [waiting] + troubles : urgent + [waiting]
     }

@@ -42,7 +42,7 @@ struct ExchangesBox: BoxView {
     func border(_ size: Size, _ slots: [Slot]) -> TitledBox {
         let total = state.monitor.exchanges.value?.totalCount
         let reasons = [
-            "brokers have no rate per binding: a queue shows its total", "queue totals: no rate per binding",
+            "no rate per binding is reported: queues show their totals", "queue totals: no rate per binding",
         ]
         let note = reasons.first { TextWidth.of($0) <= size.columns - 2 } ?? "no rate per binding"
         return TitledBox(
@@ -58,21 +58,21 @@ struct ExchangesBox: BoxView {
 
         let sparkline = canvas.size.columns >= 60 ? canvas.size.columns / 5 : 0
         let end = canvas.size.columns - (sparkline > 0 ? sparkline + 2 : 0)
-        let series = shown.map { route in
-            let points = state.monitor.history.object(.exchange(route.exchange.id))
-            return TimeSeries.buckets(points, time: \.time, value: \.incoming, end: state.viewedAt, count: sparkline)
-        }
-        let top = FilledChart.roundTop(of: series.flatMap { $0 })
+
         for (place, route) in shown.enumerated() {
             let (exchange, area) = (route.exchange, slots[place].area)
             let problem = state.problems[slots[place].ref].first?.severity.role
             let isIdle = (exchange.publishIn?.rate ?? 0) == 0
-            let name = (state.monitor.showsVhost ? exchange.vhost + " " : "") + slots[place].ref.name
+            let (name, vhost) = (slots[place].ref.name, state.monitor.showsVhost ? exchange.vhost : "")
             let type = exchange.name.isEmpty || end < 30 ? "" : exchange.type ?? ""
-            canvas.put([(name, problem ?? (isIdle ? .dim : .title)), (type, .dim)], row: area.row, end: end - 8)
+            canvas.put(
+                [(name, problem ?? (isIdle ? .dim : .title)), (vhost, .dim), (type, .dim)], row: area.row, end: end - 8)
             let rate = exchange.publishIn?.rate ?? (state.monitor.ratesGap == nil ? 0 : nil)
             canvas.put(Figures.perSecond(rate), problem ?? (isIdle ? .dim : .text), endingAt: end, row: area.row)
-            canvas.putSparkline(series[place], .publish, top: top, column: end + 2, row: area.row, width: sparkline)
+            let points = state.monitor.history.object(.exchange(exchange.id))
+            canvas.putTrend(
+                { TimeSeries.buckets(points, time: \.time, value: \.incoming, end: state.viewedAt, count: $0) },
+                .publish, fromZero: true, in: Rect(column: end + 2, row: area.row, columns: sparkline, rows: 1))
             drawBranches(route, problem: problem, in: area, end: end, &canvas)
         }
     }
@@ -92,8 +92,9 @@ struct ExchangesBox: BoxView {
         }
         let listed = branches.prefix(branches.count > lines ? lines - 1 : lines)
         // The keys are left out before the names of the queues are cut.
-        let keyRoom = end - 14 - min(listed.widest(\.target.name), 24)
+        let keyRoom = end - 14 - listed.widest(\.target.name)
         let keys = keyRoom < 5 ? 0 : min(keyRoom, listed.widest(\.keys))
+        let names = TextWidth.cutDistinct(listed.map(\.target.name), max(1, end - 12 - (keys > 0 ? keys + 2 : 0)))
         for (line, branch) in listed.enumerated() {
             let (row, flows) = (area.row + 1 + line, (branch.rate ?? 0) > 0)
             var pen = canvas.put(line == branches.count - 1 ? "└" : "├", .dim, column: 0, row: row)
@@ -102,7 +103,7 @@ struct ExchangesBox: BoxView {
                 pen = keys + 3
             }
             pen += canvas.put("─▶ ", flows ? .publish : .dim, column: pen, row: row)
-            let name = branch.target.name + (branch.target.panel == .exchanges ? " (exchange)" : "")
+            let name = names[line] + (branch.target.panel == .exchanges ? " (exchange)" : "")
             canvas.put(
                 name, flows ? .text : .dim, column: pen, row: row, cell: max(1, end - 8 - pen), alignsRight: false)
             canvas.put(Figures.perSecond(branch.rate), .dim, endingAt: end, row: row)

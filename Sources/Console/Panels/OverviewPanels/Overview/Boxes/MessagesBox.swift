@@ -9,58 +9,63 @@ struct MessagesBox: BoxView {
     private var ready: Measured? { monitor.total(\.messagesReady, \.messagesReady) }
 
     /// The three figures in one line, for a screen without room for the box.
-    var line: [Phrase] { plots.map { ("\($0.name) \($0.latest)", state.showsOldFigures ? .stale : $0.role) } }
+    var line: [Phrase] { (rates.figures + backlog.figures).map { ($0.text, state.showsOldFigures ? .stale : $0.role) } }
 
     func border(_ size: Size, _ slots: [Slot]) -> TitledBox {
         // The totals may cover only one user, or all vhosts while the lists show one.
         let whose = monitor.ownerOfTotals.map { "of user \($0)" } ?? state.pageRequest.vhost.map { _ in "all vhosts" }
         let waiting = size.rows < 3 ? "ready " + Figures.count(ready?.value) : nil
-        let growth = size.rows < 6 ? ready?.rate.flatMap { $0 == 0 ? nil : Figures.signedRate($0) + "/s" } : nil
+        let growth = size.rows <= 3 ? ready?.rate.flatMap { $0 == 0 ? nil : Figures.signedRate($0) + "/s" } : nil
         let trend = [waiting ?? growth.map { _ in "ready" }, whose == nil || waiting == nil ? growth : nil]
         let others = monitor.problems.uncountedProtocols
-        let uncounted = others.isEmpty ? "" : "\(others.count == 1 ? others[0] : "others than 0-9-1") not counted"
+        let uncounted = others.isEmpty ? "" : "\(others.count == 1 ? others[0] : "other protocols") not counted"
         let notes = [trend.compactMap { $0 }.joined(separator: " "), whose ?? "", uncounted].filter { !$0.isEmpty }
         let hasRoom = TextWidth.of(notes.joined(separator: ", ")) <= size.columns - 2
         return TitledBox(
-            "Messages", count: state[OverviewPanel.self].span.rawValue, key: state.keyName(of: .chartSpan),
+            "Messages", count: state.chartSpan.rawValue, key: state.keyName(of: .chartSpan),
             note: hasRoom ? notes.joined(separator: ", ") : notes.last)
     }
 
     func draw(_ slots: [Slot], _ canvas: inout Canvas) {
         if let absence = monitor.overview.absence { return canvas.putEmpty(absence) }
-        guard let gap = monitor.ratesGap else { return Plot.stack(plots, in: Rect(canvas.size), &canvas) }
-        canvas.put([("no rates:", .dim), (gap, .dim)], row: 0, gap: 1)
-        let fits = TextWidth.of("no rates: " + gap) <= canvas.size.columns
-        if !fits { canvas.put(gap, .dim, column: 0, row: 1) }
-        let top = fits ? 1 : 2
-        let rest = Rect(column: 0, row: top, columns: canvas.size.columns, rows: canvas.size.rows - top)
-        Plot.stack(plots.suffix(1), in: rest, &canvas)
+        let (area, axis) = (Rect(canvas.size), state.trafficAxis)
+        if let gap = monitor.ratesGap {
+            let words = TextWidth.wrap("No rates: " + gap, area.columns, limit: 2)
+            for (row, line) in words.enumerated() { canvas.put(line, .dim, column: 0, row: row) }
+            return backlog.draw(in: area.below(words.count), axis: axis, &canvas)
+        }
+        guard area.rows > 3 else { return Plot.list([rates, backlog], in: area, &canvas) }
+        // The backlog gets a chart of its own where the rates have enough rows, and otherwise one row.
+        let rows = area.rows >= 12 && !backlog.isConstant ? area.rows * 2 / 5 : 1
+        rates.draw(in: area.top(area.rows - rows), axis: axis, &canvas)
+        backlog.draw(in: area.below(area.rows - rows), axis: axis, &canvas)
     }
 
-    private var plots: [Plot] {
+    private var rates: Plot {
         func remark(_ words: String, _ rate: Double?, _ role: ThemeRole = .dim) -> [Phrase] {
             (rate ?? 0) > 0 ? [("\(Figures.perSecond(rate)) \(words)", role)] : []
         }
-        let growth = ready?.rate ?? 0
-        let trend = (growth > 0 ? "growing by " : "draining by ") + Figures.perSecond(abs(growth))
         let role =
             state.verdict.alarms.flatMap(\.problems).filter { $0.kind == .unroutable }.map(\.severity).max()?.role
             ?? .dim
-        let lost =
-            remark("reach no queue", monitor.rate(\.dropUnroutable), role)
-            + remark("returned", monitor.rate(\.returnUnroutable), role)
-        let settled = remark("acked", monitor.rate(\.ack)) + remark("redelivered", monitor.rate(\.redeliver))
-        return [
-            Plot(
-                name: "in", latest: Figures.perSecond(monitor.rate(\.publish)), role: .publish, remarks: lost,
-                scale: "rates", values: state.traffic(\.totals.publish)),
-            Plot(
-                name: "out", latest: Figures.perSecond(monitor.rate(\.deliverGet)), role: .deliver, remarks: settled,
-                scale: "rates", values: state.traffic(\.totals.deliver)),
-            Plot(
-                name: "ready", latest: Figures.count(ready?.value), role: .depth,
-                remarks: growth == 0 ? [] : [(trend, .dim)], values: state.traffic(\.totals.ready)),
+        let lines = [
+            state.traffic("in", monitor.rate(\.publish), .publish, \.publish),
+            state.traffic("out", monitor.rate(\.deliverGet), .deliver, \.deliver),
         ]
+        let lost =
+            remark("unroutable", monitor.rate(\.dropUnroutable), role)
+            + remark("returned", monitor.rate(\.returnUnroutable), role)
+        return Plot(
+            lines, .perSecond,
+            remarks: lost + remark("acked", monitor.rate(\.ack)) + remark("redelivered", monitor.rate(\.redeliver)))
+    }
+
+    private var backlog: Plot {
+        let growth = ready?.rate ?? 0
+        let trend = (growth > 0 ? "growing by " : "draining by ") + Figures.perSecond(abs(growth))
+        return Plot(
+            [state.traffic("ready", ready.map { Double($0.value) }, .depth, \.ready)], .count,
+            remarks: growth == 0 ? [] : [(trend, .dim)])
     }
 }
 

@@ -48,7 +48,6 @@ struct NodesBox: BoxView {
         let width = slots.first?.area.columns ?? 0
         let names = shown.map { state.nodeNames.fit($0.name, width < 60 ? 0 : width / 4) }
         let name = min(names.widest { $0 }, max(8, width / 3))
-        let topMemory = FilledChart.roundTop(of: shown.map { $0.memUsed.map { Double($0) * 1.25 } })
         let facts = shown.map { self.facts($0, context, isWide: width >= 60) }
         let widths = (facts.first ?? []).indices.map { place in facts.widest { $0[place] } }
         for (place, node) in shown.enumerated() {
@@ -70,14 +69,8 @@ struct NodesBox: BoxView {
             while count < widths.count, meter - widths[count] - 2 >= (count == 0 ? 0 : width / 5) {
                 (meter, count) = (meter - widths[count] - (count == 0 ? 1 : 3), count + 1)
             }
-            // A long meter says no more than a short one, so a wide box adds the last minute.
-            let chart = meter > 60 ? meter - 32 : 0
-            let past = TimeSeries.buckets(
-                state.monitor.history.object(.node(node.name)), time: \.time, value: \.level, end: state.viewedAt,
-                count: chart)
-            canvas.putSparkline(
-                past, .meter, top: topMemory, column: area.endColumn - chart, row: area.row, width: chart)
-            if chart > 0 { meter -= chart + 3 }
+            // A long meter says no more than a short one.
+            meter = min(meter, 30)
             if width >= 60 { pen += canvas.put("memory ", .dim, column: pen, row: area.row) }
             if let share = NodeRows.share(node), meter > 0 {
                 canvas.putMeter(share, share > 0.8 ? .warning : .meter, column: pen, row: area.row, width: meter)

@@ -14,7 +14,7 @@ struct UnackedBox: BoxView {
 
     /// The rows above the queues have the chart of the total.
     private func chartRows(_ size: Size) -> Int {
-        size.rows < 7 && size.rows - wantedRows < 2 ? 0 : max(size.rows / 3, size.rows - wantedRows)
+        size.rows - wantedRows < 3 ? 0 : size.rows - wantedRows
     }
 
     func slots(_ size: Size, selected: ObjectRef?) -> [Slot] { rows(size, from: chartRows(size), selected: selected) }
@@ -28,20 +28,23 @@ struct UnackedBox: BoxView {
 
     func draw(_ slots: [Slot], _ canvas: inout Canvas) {
         let (width, top) = (canvas.size.columns, chartRows(canvas.size))
-        let plot = Plot(name: "unacked", latest: total, role: .unacked, values: state.traffic(\.totals.unacknowledged))
-        Plot.stack([plot], in: Rect(column: 0, row: 0, columns: width, rows: top > 3 ? top - 1 : top), &canvas)
+        let latest = state.monitor.total(\.messagesUnacknowledged, \.messagesUnacknowledged).map { Double($0.value) }
+        Plot([state.traffic("unacked", latest, .unacked, \.unacknowledged)], .count).draw(
+            in: Rect(canvas.size).top(top), axis: state.trafficAxis, &canvas)
         guard !slots.isEmpty else {
-            return canvas.putEmpty(state.monitor.queues.absence ?? "No consumer holds any.", from: top)
+            return canvas.putEmpty(state.monitor.queues.absence ?? "No unacked messages.", from: top)
         }
         let shown = slots.compactMap { slot in queues.first { $0.id == slot.ref.id } }
         let waits = shown.map { silence($0, isWide: width >= 48) }
         let (count, wait) = (shown.widest(\.unackedText), waits.widest { $0 })
         let room = width - count - 2 - (wait > 0 ? wait + 1 : 0)
-        let name = max(1, min(shown.widest(\.id.name), room - max(3, room / 3)))
+        // The meter gives way to the name.
+        let name = max(1, min(shown.widest(\.id.name), room))
+        let names = TextWidth.cutDistinct(shown.map(\.id.name), name)
         for (place, row) in shown.enumerated() {
             let (line, role): (Int, ThemeRole) = (slots[place].area.row, row.isStalled ? .warning : .text)
-            canvas.put(row.id.name, role, column: 0, row: line, cell: name, alignsRight: false)
-            if let prefetch = row.prefetch {
+            canvas.put(names[place], role, column: 0, row: line, cell: name, alignsRight: false)
+            if let prefetch = row.prefetch, room - name >= 3 {
                 let share = Double(row.queue.messagesUnacknowledged ?? 0) / Double(prefetch)
                 canvas.putMeter(
                     share, row.isStalled ? .warning : .meter, column: name + 1, row: line, width: room - name)

@@ -1,0 +1,74 @@
+internal import Foundation
+internal import Synchronization
+internal import WarrenManagementModel
+internal import WarrenMessagesModel
+
+/// The messages of a file that pass a filter. It reads only a little ahead of what is taken, so a file may have any size.
+final class FileSearch: MessageSource {
+    private struct Contents {
+        var found: [ReadMessage] = []
+        var weight = 0
+        var status = SearchStatus()
+        var failure: String?
+        var isClosed = false
+    }
+
+    /// The search pauses while the messages that wait have this many bytes.
+    private static let maxWeight = 1 << 20
+
+    private let contents = Mutex(Contents())
+
+    init(path: String, only selection: MessageSelection) throws(MessageFileError) {
+        let (reader, restored) = (try MessageFileReader(path: path), TakenFile(path: path)?.restored ?? [])
+        // A thread of its own, because the search keeps it busy for as long as a minute.
+        Thread.detachNewThread { [self] in
+            do throws(MessageFileError) { try search(reader, skipping: restored, selection) } catch {
+                contents.withLock { $0.failure = error.description }
+            }
+        }
+    }
+
+    private func search(_ reader: MessageFileReader, skipping restored: IndexSet, _ selection: MessageSelection)
+        throws(MessageFileError)
+    {
+        let now = Int(Date().timeIntervalSince1970 * 1_000)
+        while !contents.withLock({ $0.isClosed }), let saved = try reader.next() {
+            guard !restored.contains(reader.line) else { continue }
+            let message = ReadMessage(saved, line: reader.line, receivedAt: now)
+            let matches = selection.matches(message)
+            contents.withLock { contents in
+                contents.status.searched += 1
+                contents.status.share = min(1, Double(reader.position) / Double(max(1, reader.size)))
+                guard matches else { return }
+                contents.found.append(message)
+                contents.weight += message.weight
+            }
+            while contents.withLock({ $0.weight > Self.maxWeight && !$0.isClosed }) {
+                Thread.sleep(forTimeInterval: 0.05)
+            }
+        }
+        contents.withLock { $0.status.isDone = true }
+    }
+
+    var search: SearchStatus? {
+        contents.withLock { contents in
+            var status = contents.status
+            status.isDone = status.isDone && contents.found.isEmpty
+            return status
+        }
+    }
+
+    func dequeue(atMost count: Int) throws(EndpointError) -> [ReadMessage] {
+        try contents.withLock { contents throws(EndpointError) in
+            if contents.found.isEmpty, let failure = contents.failure {
+                throw .unreachable("the file", reason: failure)
+            }
+            let messages = Array(contents.found.prefix(count))
+            contents.found.removeFirst(messages.count)
+            contents.weight -= messages.reduce(0) { $0 + $1.weight }
+            return messages
+        }
+    }
+
+    func close() async { contents.withLock { $0.isClosed = true } }
+}

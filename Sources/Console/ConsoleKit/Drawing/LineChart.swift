@@ -1,0 +1,69 @@
+package import WarrenTerminal
+
+/// Lines of braille dots that share a scale. A cell has two dots across and four down. A value that is not reported is a gap.
+package struct LineChart {
+    /// The bit of each dot in a braille pattern, by column and by row from the top (Unicode, block U+2800).
+    private static let dots: [[UInt32]] = [[0x01, 0x02, 0x04, 0x40], [0x08, 0x10, 0x20, 0x80]]
+
+    private let lines: [(values: [Double?], role: ThemeRole)]
+    /// The values at the lower and the upper edge.
+    package let scale: ClosedRange<Double>
+
+    /// Each line has two values for each column, the newest last. A rate is drawn `fromZero`; a backlog in its own range.
+    package init(_ lines: [(values: [Double?], role: ThemeRole)], fromZero: Bool) {
+        self.lines = lines.map { ($0.values.map { $0.flatMap { $0.isFinite ? min(max($0, 0), 1e15) : nil } }, $0.role) }
+        let known = self.lines.flatMap(\.values).compactMap { $0 }
+        let low = fromZero ? 0 : (known.min() ?? 0).rounded(.down)
+        scale = low...(fromZero ? FilledChart.roundTop(of: known) : max(low + 1, (known.max() ?? 0).rounded(.up)))
+    }
+
+    /// Where lines meet, the first one gives the colour.
+    package func draw(in area: Rect, on background: ThemeRole? = nil, _ canvas: inout Canvas) {
+        guard area.rows > 0, area.columns > 0 else { return }
+        var cells = [(dots: UInt32, line: Int)](repeating: (0, 0), count: area.columns * area.rows)
+        let bottom = area.rows * 4 - 1
+        for (number, line) in lines.enumerated().reversed() {
+            var before: Int?
+            for (x, value) in zip(max(0, area.columns * 2 - line.values.count)..., line.values.suffix(area.columns * 2))
+            {
+                let share = value.map { min(($0 - scale.lowerBound) / (scale.upperBound - scale.lowerBound), 1) }
+                let y = share.map { bottom - Int(($0 * Double(bottom)).rounded()) }
+                defer { before = y }
+                guard let y else { continue }
+                // A step is joined to the value before it.
+                let from = before.map { $0 + (y - $0).signum() } ?? y
+                for y in min(from, y)...max(from, y) {
+                    let cell = y / 4 * area.columns + x / 2
+                    cells[cell] = (cells[cell].dots | Self.dots[x % 2][y % 4], number)
+                }
+            }
+        }
+        let styles = lines.map { canvas.style($0.role, on: background) }
+        canvas.draw { frame in
+            for (place, cell) in cells.enumerated() where cell.dots != 0 {
+                frame.put(
+                    sign: Unicode.Scalar(0x2800 + cell.dots) ?? " ", column: area.column + place % area.columns,
+                    row: area.row + place / area.columns, style: styles[cell.line])
+            }
+        }
+    }
+}
+
+extension Canvas {
+    /// Draws the trend of a figure in one row, on its own scale. A figure that has not changed has none.
+    /// `values` gives a number of values, the oldest first.
+    package mutating func putTrend(
+        _ values: (Int) -> [Double?], _ role: ThemeRole, fromZero: Bool = false, in area: Rect,
+        on background: ThemeRole? = nil
+    ) {
+        let values = values(max(0, area.columns) * 2)
+        if !values.isConstant { LineChart([(values, role)], fromZero: fromZero).draw(in: area, on: background, &self) }
+    }
+}
+
+extension [Double?] {
+    var isConstant: Bool {
+        let known = compactMap { $0 }
+        return (known.max() ?? 0) - (known.min() ?? 0) < 1e-6
+    }
+}

@@ -1,0 +1,120 @@
+package import WarrenTerminal
+
+/// Figures that are compared: their names and newest values, and one chart of their past.
+package struct Plot {
+    package struct Line {
+        let name: String
+        let latest: Double?
+        let role: ThemeRole
+        /// A number of values over the span, the oldest first.
+        let values: (_ count: Int) -> [Double?]
+
+        package init(_ name: String, _ latest: Double?, _ role: ThemeRole, values: @escaping (Int) -> [Double?]) {
+            (self.name, self.latest, self.role, self.values) = (name, latest, role, values)
+        }
+    }
+
+    /// The rows from which a chart has labels on its scale, and a time axis.
+    private static let (labelledRows, axisRows) = (2, 4)
+
+    private let lines: [Line]
+    private let unit: ChartUnit
+    /// Further figures, after the names.
+    private let remarks: [Phrase]
+
+    package init(_ lines: [Line], _ unit: ChartUnit, remarks: [Phrase] = []) {
+        (self.lines, self.unit, self.remarks) = (lines, unit, remarks)
+    }
+
+    /// Whether no line has changed, so that the newest values say everything.
+    package var isConstant: Bool { lines.allSatisfy { $0.values(120).isConstant } }
+
+    /// "in 412/s" for each line.
+    package var figures: [Phrase] { lines.map { ("\($0.name) \(unit.figure($0.latest))", $0.role) } }
+
+    /// Draws the names and the newest values in the first row, and the chart below them.
+    package func draw(in area: Rect, axis: TimeAxis, _ canvas: inout Canvas) {
+        guard area.rows > 0 else { return }
+        var pen = area.column
+        for line in lines {
+            let name = (lines.count > 1 && area.columns >= 30 ? "● " : "") + line.name
+            guard pen == area.column || pen + TextWidth.of(name + unit.figure(line.latest)) < area.endColumn else {
+                break
+            }
+            pen =
+                canvas.put(
+                    [(name, line.role), (unit.figure(line.latest), .text)], column: pen, row: area.row,
+                    end: area.endColumn, gap: 1) + 1
+        }
+        canvas.put([("", .dim)] + remarks, column: pen, row: area.row, end: area.endColumn)
+        var chart = area.below(1)
+        guard chart.rows > 0, !isConstant else { return }
+        let hasAxis = chart.rows >= Self.axisRows && chart.columns >= 24
+        if hasAxis { chart = chart.top(chart.rows - 1) }
+        // The labels take room from the chart, so their width comes from a first one.
+        let hasLabels = chart.rows >= Self.labelledRows && chart.columns >= 24
+        let indent = hasLabels ? labels(of: self.chart(columns: chart.columns)).widest { $0 } + 1 : 0
+        chart = Rect(column: chart.column + indent, row: chart.row, columns: chart.columns - indent, rows: chart.rows)
+        let drawn = self.chart(columns: chart.columns)
+        for (label, row) in zip(labels(of: drawn), [chart.row, chart.endRow - 1]) where hasLabels {
+            canvas.put(
+                TextWidth.padLeft(label, max(indent - 1, TextWidth.of(label))), .dim, column: area.column, row: row)
+        }
+        drawn.draw(in: chart, &canvas)
+        if hasAxis {
+            axis.draw(in: Rect(column: chart.column, row: chart.endRow, columns: chart.columns, rows: 1), &canvas)
+        }
+    }
+
+    /// Draws each line of some plots in a row of its own, with its trend. For an area too low for a chart.
+    package static func list(_ plots: [Plot], in area: Rect, _ canvas: inout Canvas) {
+        let all = plots.flatMap { plot in plot.lines.map { (line: $0, unit: plot.unit) } }.prefix(max(0, area.rows))
+        let end = area.column + all.widest(\.line.name) + 1 + max(6, all.widest { $0.unit.figure($0.line.latest) })
+        for (row, (line, unit)) in zip(area.row..., all) {
+            canvas.put(line.name, line.role, column: area.column, row: row)
+            canvas.put(unit.figure(line.latest), .text, endingAt: end, row: row)
+            canvas.putTrend(
+                line.values, line.role, fromZero: unit.isRate,
+                in: Rect(column: end + 1, row: row, columns: area.endColumn - end - 1, rows: 1))
+        }
+    }
+
+    private func chart(columns: Int) -> LineChart {
+        LineChart(lines.map { ($0.values(max(0, columns) * 2), $0.role) }, fromZero: unit.isRate)
+    }
+
+    private func labels(of chart: LineChart) -> [String] {
+        [chart.scale.upperBound, chart.scale.lowerBound].map(unit.label)
+    }
+}
+
+/// The times under a chart, with marks for what happened.
+package struct TimeAxis {
+    package typealias Mark = (age: Duration, sign: String, role: ThemeRole)
+
+    package let span: ChartSpan
+    private let marks: [Mark]
+    /// The time of day that was so long before the chart's end.
+    private let label: (_ age: Duration) -> String
+
+    package init(span: ChartSpan, marks: [Mark], label: @escaping (_ age: Duration) -> String) {
+        (self.span, self.marks, self.label) = (span, marks, label)
+    }
+
+    fileprivate func draw(in area: Rect, _ canvas: inout Canvas) {
+        let shown = marks.filter { (.zero..<span.length).contains($0.age) }.map {
+            (column: area.endColumn - 1 - Int($0.age / span.length * Double(area.columns)), mark: $0)
+        }
+        let parts = max(1, area.columns / 24)
+        for part in 0...parts {
+            let text = label(span.length * (parts - part) / parts)
+            let width = TextWidth.of(text)
+            let column = area.column + (area.columns - width) * part / parts
+            // A mark in the middle of a time would make it another time.
+            if !shown.contains(where: { (column - 1...column + width).contains($0.column) }) {
+                canvas.put(text, .dim, column: column, row: area.row)
+            }
+        }
+        for (column, mark) in shown { canvas.put(mark.sign, mark.role, column: column, row: area.row) }
+    }
+}

@@ -1,0 +1,53 @@
+import WarrenChanges
+
+/// A user who can see everything and change nothing.
+extension Action {
+    static let addWatcher = Action(
+        name: "add-watcher", defaultKeys: ["W"], label: "add watcher",
+        description: "add a user who can only watch: the monitoring tag, and no access to messages",
+        group: .change, isDangerous: true, needs: [.tag(.administrator)], footerRank: 2,
+        run: { [.form(.watcher(taken: $0.monitor[.users].value?.map(\.name) ?? [], at: $0.now))] })
+}
+
+extension Form {
+    fileprivate static func watcher(taken: [String], at now: Duration) -> Form {
+        Form(
+            "Add a user who can only watch", verb: "Add",
+            fields: [.text(.name), .secret(.password), .secret(.passwordAgain)], at: now
+        ) { fields throws(Problem) in
+            try check(newName: fields[.name].text, field: .name, of: "user", taken: taken)
+            if fields[.password].text.isEmpty { throw Problem(.password, "type a password") }
+            guard fields[.password].text == fields[.passwordAgain].text else {
+                throw Problem(.passwordAgain, "type the same password again")
+            }
+            let limits = try LimitChanges([], [], of: fields[.name].text, known: [:])
+            return .addWatcher(
+                UserChange(
+                    name: fields[.name].text, isNew: true, password: .new(fields[.password].text),
+                    tags: [EndpointUser.Tag.monitoring.rawValue], limits: limits))
+        }.about(
+            "The user gets the monitoring tag and the permissions ^$ ^$ ^$ in every vhost. "
+                + "Any wider read permission would allow purging queues."
+        )
+    }
+}
+
+extension Mutation {
+    /// RabbitMQ lists the queues of a vhost only to a user who has a permission in it, even one that matches nothing.
+    fileprivate static func addWatcher(_ change: UserChange) -> Mutation {
+        let plain = setUser(change)
+        return Mutation(
+            words: plain.words, target: plain.target,
+            logged: plain.logged.merging(["permissions": "^$ in every vhost"]) { $1 }, request: change,
+            perform: { context throws(EndpointError) in
+                let vhosts = try await context.endpoint.vhosts()
+                _ = try await plain.perform(context)
+                try await context.endpoint.configuring.set(
+                    vhosts.map {
+                        .permission(
+                            PermissionInfo(user: change.name, vhost: $0.name, configure: "^$", write: "^$", read: "^$"))
+                    })
+                return .accepted
+            }, creates: plain.creates)
+    }
+}

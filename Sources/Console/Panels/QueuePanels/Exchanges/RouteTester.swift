@@ -1,0 +1,160 @@
+import WarrenTopology
+
+extension Action {
+    static let testRoute = Action(
+        name: "route", defaultKeys: ["r"], label: "route",
+        description: "show where a message with a routing key or headers would go; nothing is published",
+        group: .view, needsSelection: true, footerRank: 3, naming: .target,
+        run: { state in
+            state.act(on: state.targetExchange) {
+                [
+                    ExchangesPanel.change { $0.topology = nil }, .dialog(RouteTester(exchange: $0)),
+                    .request(ReadTopology(vhost: $0.vhost)),
+                ]
+            }
+        })
+}
+
+/// Reads the exchanges, bindings, queues and policies of a vhost for the route tester.
+struct ReadTopology: Request {
+    let vhost: String
+
+    func send(_ context: BrokerServices) {
+        Task {
+            let result = await VhostTopology.result(of: vhost, at: context.endpoint)
+            context.post([ExchangesPanel.change { $0.topology = (vhost, result) }])
+        }
+    }
+}
+
+extension VhostTopology {
+    static func result(of vhost: String, at endpoint: any Inspecting) async -> Result<VhostTopology, EndpointError> {
+        do throws(EndpointError) { return .success(try await read(vhost, at: endpoint)) } catch {
+            return .failure(error)
+        }
+    }
+}
+
+/// Shows where a message would go from an exchange, while its routing key and its headers are typed.
+struct RouteTester: PanelDialog {
+    private static let maxLines = 500
+
+    let exchange: ObjectID
+    private var key = TextField()
+    private var headers = TextField()
+    private var isInHeaders = false
+
+    let hints: [KeyHint] = [("tab", "key or headers"), ("esc", "close")]
+
+    init(exchange: ObjectID) { self.exchange = exchange }
+
+    func handle(_ pressed: Key, _ state: any PanelContext) -> [PanelEffect] {
+        var next = self
+        switch pressed {
+        case .escape, .control("c"): return [.dialog(nil), ExchangesPanel.change { $0.topology = nil }]
+        case .tab, .backTab, .up, .down: next.isInHeaders.toggle()
+        default: _ = isInHeaders ? next.headers.handle(pressed) : next.key.handle(pressed)
+        }
+        return [.dialog(next)]
+    }
+
+    mutating func paste(_ line: String) { if isInHeaders { headers.insert(line) } else { key.insert(line) } }
+
+    func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
+        let area = ChromeLayout(canvas.size).panel
+        let lines = lines(state, width: area.columns - 4)
+        let hidden = lines.count - (area.rows - 5)
+        canvas.fill(area, .text)
+        let box = TitledBox(
+            "Route from \(ObjectRef.exchange(exchange).name)", count: "in \(exchange.vhost)",
+            note: hidden > 0 ? "\(hidden) more lines" : "nothing is published", isFocused: true)
+        canvas.draw(box, in: area) { canvas in
+            for (row, (label, field)) in [("routing key", key), ("headers", headers)].enumerated() {
+                canvas.put(label, .dim, column: 0, row: row)
+                canvas.put(
+                    field: field, column: 13, row: row, width: min(80, canvas.size.columns - 13),
+                    isFocused: isInHeaders == (row == 1))
+            }
+            for (row, line) in zip(3..<max(3, canvas.size.rows), lines) {
+                canvas.put(TextWidth.cutMiddle(line.text, canvas.size.columns), line.role, column: 0, row: row)
+            }
+        }
+    }
+
+    /// The verdict, then the bindings as a tree.
+    private func lines(_ state: any PanelContext, width: Int) -> [Phrase] {
+        func paragraph(_ phrase: Phrase) -> [Phrase] {
+            TextWidth.wrap(phrase.text, width, limit: 4).map { ($0, phrase.role) }
+        }
+        guard let (vhost, result) = state[ExchangesPanel.self].topology, vhost === exchange.vhost else {
+            return [("Reading the bindings …", .dim)]
+        }
+        do {
+            let topology = try result.get()
+            guard exchange.name.isEmpty || topology.exchange(exchange.name) != nil else {
+                return [("The exchange no longer exists.", .critical)]
+            }
+            let (route, steps) = topology.trace(
+                from: exchange.name, key: key.text, headers: try Form.arguments(headers.text, field: .headers))
+            var (lines, seen) = (paragraph(Self.verdict(route)) + [("", .text)], Set<ExactName>())
+            addBranches(of: exchange.name, indent: "", topology, route, steps, &seen, &lines)
+            return lines
+        } catch {
+            return paragraph(
+                ((error as? Form.Problem)?.text ?? (error as? EndpointError)?.message ?? "\(error)", .critical))
+        }
+    }
+
+    private static func verdict(_ route: Route) -> Phrase {
+        let certain = route.certainQueues.map(\.wrappedValue).sorted()
+        let reached = "\(certain.count.counting("queue")): \(certain.joined(separator: ", "))."
+        guard route.isExact else {
+            return (
+                "Unknown: the message goes through an exchange whose routing Warren cannot predict."
+                    + (certain.isEmpty ? "" : " It is bound for at least " + reached), .warning
+            )
+        }
+        return certain.isEmpty
+            ? ("The message is unroutable: it reaches no queue.", .warning) : ("The message reaches " + reached, .good)
+    }
+
+    /// The ways out of an exchange, those that the message takes first.
+    private func addBranches(
+        of name: String, indent: String, _ topology: VhostTopology, _ route: Route, _ steps: Set<Route.Step>,
+        _ seen: inout Set<ExactName>, _ lines: inout [Phrase]
+    ) {
+        guard let found = topology.routingExchange(name), seen.insert(name.exact).inserted, seen.count < Self.maxLines
+        else { return }
+        var ways = found.bindings.map {
+            (
+                label: $0.condition, to: $0.destination, isQueue: $0.destinationType == .queue,
+                isTaken: steps.contains(.binding($0))
+            )
+        }
+        if let alternate = found.alternate {
+            ways.append(("(unroutable)", alternate, false, steps.contains(.alternate(of: name.exact))))
+        }
+        ways.sort { ($0.isTaken ? 0 : 1, $0.to, $0.label) < ($1.isTaken ? 0 : 1, $1.to, $1.label) }
+        for (place, way) in ways.enumerated() where lines.count < Self.maxLines {
+            let isLast = place == ways.count - 1
+            let isUnknown = way.isTaken && way.isQueue && !route.certainQueues.contains(way.to.exact)
+            let target =
+                way.isQueue ? "queue \(way.to)" : "exchange \(way.to) (\(topology.exchange(way.to)?.type ?? "missing"))"
+            let sign = isUnknown ? "?" : way.isTaken ? "✓" : " "
+            lines.append(
+                (
+                    "\(sign) \(indent)\(isLast ? "└─" : "├─") \(way.label)\(way.label.isEmpty ? "" : " ")→ \(target)",
+                    isUnknown ? .warning : way.isTaken ? .good : .dim
+                ))
+            if way.isTaken, !way.isQueue, indent.count < 96 {
+                addBranches(
+                    of: way.to, indent: indent + (isLast ? "   " : "│  "), topology, route, steps, &seen, &lines)
+            }
+        }
+    }
+}
+
+extension BindingInfo {
+    /// Its routing key and its arguments.
+    var condition: String { [routingKey, Form.text(of: arguments)].filter { !$0.isEmpty }.joined(separator: " ") }
+}

@@ -1,0 +1,207 @@
+import Foundation
+import WarrenChanges
+import WarrenMessagesModel
+
+/// Files in the browser: the way to search more messages than may be held.
+extension Action {
+    static let openFile = Action(
+        name: "open-file", defaultKeys: ["O"], label: "open file",
+        description: "browse and search a file of saved messages",
+        group: .view, run: { [.form(.openFile(at: $0.now))] })
+
+    static let takeAll = Action(
+        name: "take-all", defaultKeys: ["X"], label: "move all to a file",
+        description: "move every message of the queue to a file, to search them all", group: .change, isDangerous: true,
+        needs: [.unreadMessages, .noRunningMove],
+        run: { state in
+            guard let feed = state.feed, let copy = state.copy(of: feed.order.target) else { return [] }
+            return [.confirm(.take(feed, to: copy))]
+        })
+
+    static let restoreAll = Action(
+        name: "restore-all", defaultKeys: ["A"], label: "restore all",
+        description: "restore all messages of the file that match the filter", group: .change, isDangerous: true,
+        needs: [.file, .noRunningMove], footerRank: 1,
+        run: { state in
+            guard let feed = state.feed, let path = feed.file, let log = state.broker.actionLog else { return [] }
+            let queue = feed.order.target
+            let file = RestoreFile(path: path, notes: log.restoreNotes, savedVhost: queue.vhost, savedQueue: queue.name)
+            let order = MoveOrder(from: queue, source: .file(file), to: .queue(queue.name), selection: feed.log.filter)
+            let filter = order.selection.isEmpty ? "" : " Only those that match \(order.selection.text) are restored."
+            return [.confirm(.move(order, summary: order.summary + filter))]
+        })
+}
+
+extension Precondition {
+    fileprivate static let file = Precondition {
+        $0.feed?.file == nil ? "no file is open" : $0.broker.actionLog == nil ? "this console keeps no files" : nil
+    }
+
+    fileprivate static let unreadMessages = Precondition {
+        $0.feed?.hasUnread != true
+            ? "this is for a queue with more messages than the browser has read"
+            : $0.copiesDirectory == nil ? "copies of messages are switched off for this broker" : nil
+    }
+}
+
+extension Form {
+    static func openFile(at now: Duration) -> Form {
+        let field = Field.text(.file).hint("A file from 'warren messages save', of any size.")
+        return .leading("Open a file of messages", verb: "Open", fields: [field], at: now) { fields throws(Problem) in
+            if fields[.file].text.isEmpty { throw Problem(.file, "enter the name of a file") }
+            return { _ in [.request(OpenFile(path: fields[.file].path))] }
+        }
+    }
+}
+
+extension Form.Field {
+    /// Its text as an absolute path.
+    var path: String { URL(filePath: NSString(string: text).expandingTildeInPath).path(percentEncoded: false) }
+}
+
+extension PanelContext {
+    func search(_ path: String, from queue: QueueID, only filter: MessageSelection) -> [PanelEffect] {
+        let order = ReadOrder.file(path, from: queue, only: filter)
+        let feed = MessageFeed(order, newTicket, filter: filter, at: now)
+        return [MessagesPanel.change { $0.feed = feed }, .show(.messages), .read(.search(feed.ticket, order))]
+    }
+
+    var recountTaken: [PanelEffect] { copiesFolder.map { [.request(CountTaken(folder: $0))] } ?? [] }
+}
+
+extension MessagesPanel {
+    /// The line that stays on the screen until all messages that were taken into a file are restored.
+    package static func reminder(_ state: any PanelContext) -> String? {
+        guard let files = state[Self.self].onlyInFiles, let first = files.first else { return nil }
+        let count = files.map(\.count).saturatedSum
+        let place = files.count == 1 ? URL(filePath: first.path).lastPathComponent : "\(files.count) files"
+        let key =
+            state.panel == .messages && state.feed?.file == first.path
+            ? state.keyName(of: .restoreAll) : "\(state.keyName(opening: .queues)) \(state.keyName(of: .copies))"
+        let (lead, hint) = (
+            "\(Figures.messages(count)) \(count == 1 ? "exists" : "exist") only in ", "  \(key) restores"
+        )
+        return lead + TextWidth.cutMiddle(place, max(12, state.panelSize.columns - 6 - lead.count - hint.count)) + hint
+    }
+}
+
+/// Finds the queue that a file was saved from, and opens the file in the browser.
+struct OpenFile: Request {
+    let path: String
+
+    func send(_ context: BrokerServices) {
+        Task {
+            do throws(MessageFileError) {
+                guard let queue = try MessageFileReader(path: path).next()?.queue else {
+                    return context.post([.refuse("\(path) has no messages")])
+                }
+                context.post([
+                    MessagesPanel.update { _, state in state.search(path, from: queue, only: MessageSelection()) }
+                ])
+            } catch {
+                context.post([.refuse(error.description)])
+            }
+        }
+    }
+}
+
+/// Counts the messages that exist only in the files of a directory.
+struct CountTaken: Request {
+    let folder: String
+
+    func send(_ context: BrokerServices) {
+        Task {
+            do {
+                let files = try TakenFile.all(in: folder).map { ($0.path, try $0.countRest()) }.filter { $0.1 > 0 }
+                context.post([MessagesPanel.change { $0.onlyInFiles = files }])
+            } catch {
+                context.post([.refuse("\(error)")])
+            }
+        }
+    }
+}
+
+extension Mutation {
+    /// Moves the held messages and then the rest of their queue to a file, and opens that file.
+    fileprivate static func take(_ feed: MessageFeed, to copy: QueueCopy) -> Mutation {
+        let (queue, held) = (copy.queue, feed.log.all.map(\.message))
+        var whole = MoveOrder(from: queue, to: .file(copy.path))
+        whole.safetyCopies = copy.directory
+        let order = whole.listing(held, waiting: feed.hold?.waiting ?? 0)
+        // A body may be saved as Base64, and a header takes about three times its size as JSON.
+        let bytesEach = held.reduce(0) { $0 + $1.size * 4 / 3 + $1.header.count * 3 } / max(1, held.count) + 200
+
+        @Sendable func check(_ endpoint: any Inspecting) async throws(EndpointError) -> (needed: Int, free: Int) {
+            let found = try await endpoint.queue(vhost: queue.vhost, name: queue.name)
+            // The statistics may still have the consumers with which the browser has read.
+            guard
+                let consumers = found.consumerDetails?.count(where: { !$0.consumerTag.hasPrefix(HoldStatus.tagPrefix) })
+                    ?? found.consumers
+            else {
+                throw .notBegun("the removal", reason: "the broker does not report whether the queue has consumers")
+            }
+            guard consumers == 0 else {
+                throw .notBegun(
+                    "the removal",
+                    reason:
+                        "\(queue.name) has \(consumers.counting("consumer")); stop \(consumers == 1 ? "it" : "them") first"
+                )
+            }
+            let needed = max(order.count * bytesEach, (found.messageBytes ?? 0) / 3 &* 4)
+            FileManager.default.createPrivateDirectory(copy.directory)
+            let disk = try? FileManager.default.attributesOfFileSystem(forPath: copy.directory)
+            guard let free = (disk?[.systemFreeSize] as? NSNumber)?.intValue, free > needed else {
+                throw .notBegun(
+                    "the removal", reason: "\(copy.directory) needs about \(Figures.bytes(needed)) of free space")
+            }
+            return (needed, free)
+        }
+
+        let move = Mutation.move(order, heldBy: feed.ticket)
+        return Mutation(
+            words: Words(verb: "empty", inProgress: "Emptying", noun: "queue", title: queue.name, button: "Remove"),
+            target: queue, logged: move.logged, request: order,
+            readBlastRadius: { endpoint throws(EndpointError) in
+                let (needed, free) = try await check(endpoint)
+                let warnings = MoveNotice(try await MovePlan.read(order, at: endpoint)).warnings
+                return BlastRadius(needsTypedName: true, warnings: warnings) { _ in
+                    [
+                        "Remove all \(Figures.messages(order.count)) from the queue? They will exist only in a file until you restore them.",
+                        "The file needs about \(Figures.bytes(needed)), and \(Figures.bytes(free)) is free: \(copy.path)",
+                    ]
+                }
+            }, refusal: move.refusal, willStart: move.willStart,
+            perform: { context throws(EndpointError) in
+                _ = try await check(context.endpoint)
+                do throws(MessageFileError) { _ = try TakenFile(creating: copy.path) } catch {
+                    throw .notBegun("the removal", reason: error.description)
+                }
+                return try await move.perform(context)
+            }, usesAMQP: true, job: .move,
+            didEnd: { state, result in
+                let end = move.didEnd(state, result) + state.recountTaken
+                guard case .success(.moved(let tally, _)) = result, tally.moved > 0, state.panel == .messages else {
+                    return end
+                }
+                return end + state.search(copy.path, from: queue, only: feed.log.filter)
+            })
+    }
+
+    /// The same copy of chosen messages. If they come from a taken file, they no longer count among its rest.
+    func restoring(_ choice: MessageChoice) -> Mutation {
+        guard let path = choice.file else { return self }
+        var restore = self
+        restore.perform = { context throws(EndpointError) in
+            let result = try await perform(context)
+            // After a copy that stopped midway it is not known which were confirmed, and a duplicate is better than a loss.
+            guard case .moved(var tally, let order) = result, tally.moved == order.count,
+                var taken = TakenFile(path: path)
+            else { return result }
+            taken.restored.formUnion(IndexSet(choice.messages.compactMap(\.offset)))
+            do throws(MessageFileError) { try taken.save() } catch { tally.problem = error.description }
+            return .moved(tally, by: order)
+        }
+        restore.didEnd = { state, result in didEnd(state, result) + state.recountTaken }
+        return restore
+    }
+}

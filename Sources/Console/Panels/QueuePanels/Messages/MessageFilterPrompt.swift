@@ -1,0 +1,50 @@
+import WarrenMessagesModel
+
+/// The filter of the messages while it is typed, in place of the footer. The list follows each key.
+struct MessageFilterPrompt: PanelDialog {
+    /// The filter that Escape brings back.
+    private let before: MessageSelection
+    /// A filter that is only half typed must not remove marks.
+    private let marks: Set<Int>
+    private var field: TextField
+
+    let hints: [KeyHint] = []
+
+    init(_ log: MessageLog) { (before, marks, field) = (log.filter, log.marks, TextField(text: log.filter.text)) }
+
+    private var parsed: Result<MessageSelection, Form.Problem> {
+        Result { () throws(Form.Problem) in try Form.selection(field.text, field: .selection) }
+    }
+
+    func handle(_ key: Key, _ state: any PanelContext) -> [PanelEffect] {
+        switch key {
+        case .escape, .control("c"): return [.dialog(nil), show(before)]
+        case .enter:
+            guard let filter = try? parsed.get() else { return [] }
+            // A stream or a file is searched again from its start, which is too much work for each key.
+            return [.dialog(nil)] + state.filterMessages(filter, after: before)
+        default:
+            var next = self
+            next.field.handle(key)
+            return [.dialog(next)] + ((try? next.parsed.get()).map { [show($0)] } ?? [])
+        }
+    }
+
+    private func show(_ filter: MessageSelection) -> PanelEffect {
+        MessagesPanel.change { if $0.feed?.log.filter != filter { $0.feed?.log.setFilter(filter, marks: marks) } }
+    }
+
+    mutating func paste(_ line: String) { field.insert(line) }
+
+    func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
+        let row = canvas.size.rows - 1
+        canvas.putPrompt("/", field, row: row)
+        let words: Phrase =
+            if case .failure(let problem) = parsed { (problem.text, .critical) } else { (MessageSelection.hint, .dim) }
+        let lines = TextWidth.wrap(words.text, canvas.size.columns - 2, limit: 3)
+        for (row, line) in zip((row - lines.count)..., lines) {
+            canvas.fill(Rect(column: 0, row: row, columns: canvas.size.columns, rows: 1), .text)
+            canvas.put(line, words.role, column: 1, row: row)
+        }
+    }
+}

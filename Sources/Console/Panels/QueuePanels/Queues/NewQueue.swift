@@ -1,0 +1,115 @@
+import WarrenChanges
+
+/// A queue as the form describes it, with its dead-letter queue if it gets one.
+private struct NewQueue {
+    let id: QueueID
+    private(set) var settings: QueueSettings
+    private(set) var deadLetters: (id: QueueID, settings: QueueSettings)?
+
+    /// `namesClassic`: whether the type of a classic queue is declared. The form refuses only what RabbitMQ would refuse.
+    init(_ fields: [Form.Field], namesClassic: Bool) throws(Form.Problem) {
+        id = QueueID(vhost: fields[.vhost].text, name: fields[.name].text)
+        try Form.check(name: id.name, field: .name, what: "a queue")
+        if id.vhost.isEmpty { throw Form.Problem(.vhost, "a vhost is required; the default one is \"/\"") }
+        let type = QueueType(rawValue: fields[.type].text)
+        if type != .classic, !fields[.durable].isOn {
+            throw Form.Problem(.durable, "a \(type) queue is always durable")
+        }
+        if type != .classic, fields[.autoDelete].isOn {
+            throw Form.Problem(.autoDelete, "a \(type) queue cannot be auto-delete")
+        }
+        let declared = type == .classic && !namesClassic ? nil : type
+        var arguments: [String: JSONValue] = [:]
+        for key in [FieldKey.deadLetterQueue, .maxLength, .messageTTL]
+        where type == .stream && (key == .deadLetterQueue ? fields[key].isOn : !fields[key].text.isEmpty) {
+            throw Form.Problem(key, "a stream has none; set x-max-age or x-max-length-bytes in the arguments")
+        }
+        if let length = try Self.number(fields[.maxLength], of: "messages") {
+            // The default, drop-head, would discard messages that their publishers take for delivered.
+            (arguments["x-max-length"], arguments["x-overflow"]) = (.integer(length), "reject-publish")
+        }
+        arguments["x-message-ttl"] = try Self.number(fields[.messageTTL], of: "seconds").map { .integer($0 * 1_000) }
+        if fields[.deadLetterQueue].isOn {
+            let name = id.name + ".dlq"
+            try Form.check(name: name, field: .name, what: "the dead-letter queue")
+            // The default exchange reaches every queue by its name, so no exchange or binding is needed.
+            (arguments["x-dead-letter-exchange"], arguments["x-dead-letter-routing-key"]) = ("", .string(name))
+            // Without these a quorum queue may lose dead letters (https://www.rabbitmq.com/docs/quorum-queues#dead-lettering).
+            if type == .quorum {
+                (arguments["x-dead-letter-strategy"], arguments["x-overflow"]) = ("at-least-once", "reject-publish")
+            }
+            deadLetters = (
+                QueueID(vhost: id.vhost, name: name),
+                QueueSettings(durable: true, autoDelete: false, type: declared, arguments: [:])
+            )
+        }
+        arguments.merge(try Form.arguments(fields[.arguments].text, field: .arguments, known: .queueArguments)) { $1 }
+        settings = QueueSettings(
+            durable: fields[.durable].isOn, autoDelete: fields[.autoDelete].isOn, type: declared, arguments: arguments)
+    }
+
+    private static func number(_ field: Form.Field, of unit: String) throws(Form.Problem) -> Int? {
+        if field.text.isEmpty { return nil }
+        guard let number = Int32(field.text), number > 0 else {
+            throw Form.Problem(field.key, "enter a whole number of \(unit), or nothing")
+        }
+        return Int(number)
+    }
+
+    /// Everything that is created. A plain queue needs no words.
+    var sentences: [String] {
+        guard deadLetters != nil || !settings.arguments.isEmpty else { return [] }
+        let second = deadLetters.map { ["Creates \($0.id.name) for its rejected and expired messages."] } ?? []
+        return ["Creates \(id.name) with \(Form.text(of: settings.arguments))."] + second
+    }
+
+    var mutation: Mutation {
+        let plain = Mutation.declareQueue(id, settings)
+        guard let (dead, deadSettings) = deadLetters else { return plain }
+        return Mutation(
+            words: plain.words, target: id,
+            logged: plain.logged.merging(["dead_letter_queue": .string(dead.name)]) { $1 }, request: settings,
+            perform: { [id] context throws(EndpointError) in
+                // The arguments of a queue cannot change, so nothing is created for one that exists.
+                guard try await context.endpoint.existingQueue(id) == nil else {
+                    throw .notBegun(
+                        "the declaration",
+                        reason: "\(id.name) already exists; a policy can give it a dead-letter exchange")
+                }
+                // It comes first, so that no dead letter is without a target.
+                if try await context.endpoint.existingQueue(dead) == nil {
+                    _ = try await Mutation.declareQueue(dead, deadSettings).perform(context)
+                }
+                return try await plain.perform(context)
+            }, evidence: plain.evidence, creates: plain.creates)
+    }
+}
+
+extension Form {
+    static func declareQueue(
+        vhost: String, among vhosts: [VhostInfo] = [], endpoint: EndpointCapabilities?, at now: Duration
+    ) -> Form {
+        // Most clients declare classic queues without a type, and most brokers refuse that if the queue was declared
+        // with one (406). RabbitMQ adds the vhost's default type to such declarations, so there the type must be named.
+        // In RabbitMQ 4 every vhost has one, also if the broker does not say so.
+        let isRabbitMQ4 = endpoint?.product == .rabbitMQ && endpoint?.isAtLeast(4, 0) == true
+        let withDefaultType = vhosts.filter { $0.defaultQueueType != nil }.map(\.name)
+        @Sendable func queue(_ fields: [Field]) throws(Problem) -> NewQueue {
+            try NewQueue(fields, namesClassic: isRabbitMQ4 || withDefaultType.contains(name: fields[.vhost].text))
+        }
+        return Form(
+            "Declare a queue", verb: "Declare",
+            fields: [
+                .text(.name), .vhost(vhost),
+                .choice(.type, endpoint?.queueTypes ?? [QueueType.classic]).following { fields in
+                    vhosts.first { $0.name === fields[.vhost].text }?.defaultQueueType
+                },
+                .flag(.deadLetterQueue, false).hint("also creates NAME.dlq for rejected and expired messages"),
+                .text(.maxLength).hint("a full queue refuses new messages; empty for no limit"),
+                .text(.messageTTL).hint("seconds until a message expires; empty for no limit"),
+                .flag(.durable, true), .flag(.autoDelete, false), .arguments(.arguments, known: .queueArguments),
+            ], at: now
+        ) { fields throws(Problem) in try queue(fields).mutation }
+        .about { (try? queue($0).sentences) ?? [] }
+    }
+}

@@ -1,0 +1,132 @@
+import WarrenTopology
+
+/// Who feeds a queue, and where its failures go.
+struct QueuePath: Sendable {
+    /// A path needs every queue and binding of the vhost. On a larger broker that is not read for a look at one queue.
+    static let maxQueues = 2_000
+    static let interval = Duration.seconds(60)
+    fileprivate static let (maxDepth, maxBranches) = (4, 12)
+
+    private(set) var lines: [ObjectDetail.Line] = []
+    private let topology: VhostTopology
+    /// The channels that publish to an exchange, where the broker reports them.
+    private let publishers: [ExactName: [ChannelDetails]]
+    /// The exchanges that lead to the queue, the nearest first.
+    private(set) var sources: [String] = []
+
+    init(
+        of name: String, in topology: VhostTopology, publishers: [ExactName: [ChannelDetails]] = [:],
+        consumers: [ConsumerInfo] = []
+    ) {
+        (self.topology, self.publishers) = (topology, publishers)
+        addSources(of: name, isQueue: true, depth: 0, above: [])
+        for source in topology.deadLetterSources(of: name).prefix(Self.maxBranches) {
+            add("← dead letters of \(source)\(delay(in: source))", opens: source, isQueue: true)
+        }
+        if lines.isEmpty { lines = [.row("← only the default exchange, by the queue's name", .dim, nil)] }
+        if !sources.isEmpty, publishers.values.allSatisfy(\.isEmpty) {
+            lines.append(
+                .row("  No publishers are reported. RabbitMQ reports them only with rates_mode = detailed.", .dim, nil))
+        }
+        add("→ consumer", consumers.compactMap(\.channelDetails), depth: 0)
+        addFailures(of: name, depth: 0, above: [name])
+    }
+
+    private mutating func add(
+        _ text: String, depth: Int = 0, _ role: ThemeRole = .text, opens name: String, isQueue: Bool
+    ) {
+        let id = ObjectID(vhost: topology.vhost, name: name)
+        lines.append(
+            .row(
+                String(repeating: "  ", count: depth) + text, role,
+                ObjectDetail.Link(opens: isQueue ? .queue(id) : .exchange(id))))
+    }
+
+    private func delay(in queue: String) -> String {
+        topology.rules(of: queue)?.messageTTL.map { ", after \(Figures.wholeAge(.milliseconds($0)))" } ?? ""
+    }
+
+    private mutating func add(_ label: String, _ channels: [ChannelDetails], depth: Int) {
+        let indent = String(repeating: "    ", count: depth)
+        for channel in channels.prefix(Self.maxBranches) {
+            let who = [channel.clientTitle, channel.user.map { "as \($0)" }].compactMap { $0 }.joined(separator: " ")
+            lines.append(
+                .row("\(indent)\(label) \(who)", .text, channel.name.map { ObjectDetail.Link(opens: .channel($0)) }))
+        }
+        if channels.count > Self.maxBranches {
+            lines.append(.row("\(indent)  and \((channels.count - Self.maxBranches).grouped) more", .dim, nil))
+        }
+    }
+
+    private mutating func addSources(of name: String, isQueue: Bool, depth: Int, above: [String]) {
+        let bindings = topology.bindings(to: name, isQueue: isQueue)
+        for binding in bindings.prefix(depth == 0 ? Self.maxBranches : 3) where !above.contains(binding.source) {
+            add(
+                "← exchange \(binding.source)  \(binding.condition)", depth: depth, opens: binding.source,
+                isQueue: false)
+            if !sources.contains(name: binding.source) {
+                sources.append(binding.source)
+                add("← publisher", publishers[binding.source.exact] ?? [], depth: depth + 1)
+            }
+            if depth < Self.maxDepth {
+                addSources(of: binding.source, isQueue: false, depth: depth + 1, above: above + [binding.source])
+            }
+        }
+        let more = bindings.count - (depth == 0 ? Self.maxBranches : 3)
+        if more > 0 {
+            lines.append(.row(String(repeating: "  ", count: depth) + "← " + more.counting("more binding"), .dim, nil))
+        }
+    }
+
+    private mutating func addFailures(of name: String, depth: Int, above: [String]) {
+        guard let (exchange, routes) = topology.deadLetterRoutes(of: name) else {
+            if depth == 0 {
+                lines.append(.row("→ no dead-letter exchange: rejected and expired messages are dropped", .dim, nil))
+            }
+            return
+        }
+        let (targets, through) = (
+            routes.flatMap(\.queues).map(\.wrappedValue).distinctNames, exchange.isEmpty ? "" : " through \(exchange)"
+        )
+        if targets.isEmpty {
+            let isKnown = routes.allSatisfy(\.isComplete)
+            add(
+                "→ dead letters\(through) " + (isKnown ? "reach no queue and are dropped" : "take an unknown route"),
+                depth: depth, isKnown ? .warning : .dim, opens: exchange, isQueue: false)
+        }
+        for target in targets.prefix(depth == 0 ? Self.maxBranches : 3) {
+            let verb = routes.contains { $0.certainQueues.contains(target.exact) } ? "go" : "may go"
+            add(
+                "→ dead letters \(verb) to \(target)\(through)\(depth > 0 ? delay(in: name) : "")", depth: depth,
+                opens: target, isQueue: true)
+            if depth < Self.maxDepth, !above.contains(target) {
+                addFailures(of: target, depth: depth + 1, above: above + [target])
+            }
+        }
+    }
+}
+
+struct ReadPath: Request {
+    let queue: QueueID
+    let consumers: [ConsumerInfo]
+
+    private func read(_ endpoint: any Inspecting) async throws(EndpointError) -> QueuePath {
+        let topology = try await VhostTopology.read(queue.vhost, at: endpoint)
+        var publishers: [ExactName: [ChannelDetails]] = [:]
+        for name in QueuePath(of: queue.name, in: topology).sources.prefix(QueuePath.maxBranches) {
+            publishers[name.exact] = try await (endpoint as? any PublisherListing)?.publishers(
+                to: ObjectID(vhost: queue.vhost, name: name))
+        }
+        return QueuePath(of: queue.name, in: topology, publishers: publishers, consumers: consumers)
+    }
+
+    func send(_ context: BrokerServices) {
+        Task {
+            let result: Result<[ObjectDetail.Line], EndpointError>
+            do throws(EndpointError) { result = .success(try await read(context.endpoint).lines) } catch {
+                result = .failure(error)
+            }
+            context.post([QueuesPanel.change { if $0.path?.queue == queue { $0.path?.lines = result } }])
+        }
+    }
+}

@@ -1,0 +1,60 @@
+package import Foundation
+
+/// A file into which the console has taken all messages of a queue, so that they exist nowhere else.
+///
+/// A marker beside the file lists the lines that were restored since. A restore skips these, and removes the marker once all are back.
+package struct TakenFile: Sendable {
+    private static let suffix = ".taken"
+
+    package let path: String
+    /// The numbers of the lines, from 1.
+    package var restored = IndexSet()
+
+    /// Nil for any other file. A marker that cannot be read counts as empty, so that no message is left behind.
+    package init?(path: String) {
+        guard FileManager.default.fileExists(atPath: path + Self.suffix) else { return nil }
+        self.path = path
+        let text = (try? String(contentsOfFile: path + Self.suffix, encoding: .utf8)) ?? ""
+        for range in text.split(separator: "\n").map({ $0.split(separator: "-").compactMap { UInt32($0) } })
+        where range.count == 2 && range[0] <= range[1] {
+            restored.insert(integersIn: Int(range[0])...Int(range[1]))
+        }
+    }
+
+    /// Makes the marker. It comes before the file, so that a console that is killed while it saves still leaves one.
+    package init(creating path: String) throws(MessageFileError) {
+        self.path = path
+        FileManager.default.createPrivateDirectory((path as NSString).deletingLastPathComponent)
+        try save()
+    }
+
+    /// The taken files of a directory, the oldest first.
+    package static func all(in directory: String) -> [TakenFile] {
+        // There is no directory before the first copy.
+        let names = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
+        return names.sorted().filter { $0.hasSuffix(suffix) }.compactMap {
+            TakenFile(path: directory + "/" + $0.dropLast(suffix.count))
+        }
+    }
+
+    package func save() throws(MessageFileError) {
+        let text = restored.rangeView.map { "\($0.lowerBound)-\($0.upperBound - 1)\n" }.joined()
+        do { try text.write(toFile: path + Self.suffix, atomically: true, encoding: .utf8) } catch {
+            throw MessageFileError(cannot: "write", path + Self.suffix)
+        }
+    }
+
+    /// How many messages exist only in the file. This reads the whole file. Without any, or without the file, the marker is removed.
+    package func countRest() throws(MessageFileError) -> Int {
+        var count = 0
+        if FileManager.default.fileExists(atPath: path) {
+            let reader = try MessageFileReader(path: path)
+            // A line that is cut off has not left its queue.
+            while let (text, isEnded) = try reader.nextLine() {
+                if isEnded, !text.isEmpty, !restored.contains(reader.line) { count += 1 }
+            }
+        }
+        if count == 0 { unlink(path + Self.suffix) }
+        return count
+    }
+}
