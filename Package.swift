@@ -74,7 +74,7 @@ let insight: [Target] = [
         ], flags: small),
     module("Insight/Monitor", ["Diagnosis", "DrillModel", "ManagementModel", "Pattern"]),
     module("Insight/Diagnosis", ["Basics", "ManagementModel", "Topology"], flags: small),
-    module("Insight/Audit", ["DrillModel", "ManagementModel", "Pattern", "Topology"], flags: small),
+    module("Insight/Audit", ["Basics", "DrillModel", "ManagementModel", "Pattern", "Topology"], flags: small),
 ]
 
 /// Traffic and experiments.
@@ -147,10 +147,10 @@ let broker: [Target] = [
 
 /// The vocabulary that the groups above share.
 let model: [Target] = [
-    module("Model/MessagesModel", ["AMQP", "ManagementModel", "Topology", "CWarrenZlib"]),
+    module("Model/MessagesModel", ["AMQP", "Basics", "ManagementModel", "Topology", "CWarrenZlib"]),
     module("Model/DrillModel", ["ManagementModel"]),
     module("Model/Topology", ["ManagementModel"]),
-    module("Model/ManagementModel", ["Pattern"]),
+    module("Model/ManagementModel", ["Basics", "Pattern"]),
     module("Model/AMQP", ["Basics"]),
 ]
 

@@ -23,7 +23,7 @@ struct AuditCommand: AsyncParsableCommand {
         discussion: """
             This command is read-only. Without an address, --context or --file, it audits the broker at \
             \(EndpointOptions.localBroker). The console's \
-            :audit panel shows the same findings and has keys to fix them.
+            :audit and :upgrade panels show the same findings and have keys to fix them.
 
             Exit codes: 0 no finding reaches the --fail-on level, 1 one does or part of the broker was not audited, \
             69 unreachable, 77 not permitted.
@@ -47,6 +47,11 @@ struct AuditCommand: AsyncParsableCommand {
             discussion: "* matches any text, and # starts a comment line.", valueName: "file"))
     var ignore: String?
 
+    @Option(
+        help: ArgumentHelp(
+            "Print the checklist for an upgrade to this RabbitMQ release, such as 4.2.", valueName: "version"))
+    var upgradeTo: String?
+
     @Flag(help: "List the rules and exit.")
     var listRules = false
 
@@ -54,6 +59,16 @@ struct AuditCommand: AsyncParsableCommand {
 
     func validate() throws {
         if listRules, format != .text { throw ValidationError("--list-rules prints only text") }
+        if let upgradeTo {
+            guard Release(upgradeTo).map(Release.targets.contains) == true else {
+                throw ValidationError(
+                    "--upgrade-to: use one of \(Release.targets.map(\.description).joined(separator: ", "))")
+            }
+            if ![.text, .json].contains(format) { throw ValidationError("--upgrade-to prints only text or json") }
+            if vhost != nil || ignore != nil {
+                throw ValidationError("an upgrade affects the whole broker; leave out --vhost and --ignore")
+            }
+        }
         if file != nil, remote.namesBroker || !addresses.isEmpty {
             throw ValidationError("specify a broker or --file, not both")
         }
@@ -64,6 +79,7 @@ struct AuditCommand: AsyncParsableCommand {
             for rule in Rule.allCases { print("\(TextWidth.padRight(rule.rawValue, 28))  \(rule.summary)") }
             return
         }
+        if let goal = upgradeTo.flatMap(Release.init) { return try await printChecklist(for: goal) }
         let ignores = try ignoreList()
         let report = AuditReport(try await survey(), ignoring: ignores)
         switch format {
@@ -74,10 +90,31 @@ struct AuditCommand: AsyncParsableCommand {
             let uri = file?.addingPercentEncoding(withAllowedCharacters: .urlPathAllowed) ?? report.source
             print(try report.sarif(version: NodeConfiguration.version, uri: uri).printableJSON())
         }
-        guard let level = Severity(rawValue: failOn.rawValue) else { return }
-        if report.grade == nil || report.findings.contains(where: { $0.severity >= level }) {
-            throw ExitCode(ExitStatus.no.rawValue)
+        try exit(worst: report.findings.map(\.severity).max(), isComplete: report.grade != nil)
+    }
+
+    private func printChecklist(for goal: Release) async throws {
+        let checklist: UpgradeChecklist
+        do {
+            let snapshot =
+                file != nil
+                ? try UpgradeSnapshot(try await survey())
+                : try await remote.orLocalBroker(adding: addresses).withEndpoint { endpoint, _ in
+                    try await UpgradeSnapshot.read(endpoint)
+                }
+            checklist = try UpgradeChecklist(snapshot, goal: goal)
+        } catch let error as EndpointError {
+            throw Failure("--upgrade-to: \(error.reason)", .usage)
         }
+        print(
+            format == .json ? try checklist.json.printableJSON() : checklist.text.map(\.visible).joined(separator: "\n")
+        )
+        try exit(worst: checklist.severity, isComplete: checklist.gaps.isEmpty)
+    }
+
+    private func exit(worst: Severity?, isComplete: Bool) throws {
+        guard let level = Severity(rawValue: failOn.rawValue) else { return }
+        if !isComplete || worst.map({ $0 >= level }) == true { throw ExitCode(ExitStatus.no.rawValue) }
     }
 
     private func survey() async throws -> BrokerSnapshot {

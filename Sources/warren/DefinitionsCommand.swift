@@ -110,6 +110,10 @@ struct DefinitionsCommand: ParsableCommand {
         var from: String?
 
         @Flag(help: "Give existing users the source's passwords. Otherwise they keep theirs.") var passwords = false
+        @Flag(
+            help:
+                "Leave out ha-mode and the other mirroring keys of policies. Their other keys then apply to quorum queues too."
+        ) var stripMirroring = false
 
         var addresses: [String] { from == nil ? words.dropLast() : words }
 
@@ -130,7 +134,8 @@ struct DefinitionsCommand: ParsableCommand {
                 if let other { try await other.definitions() } else {
                     try DefinitionsSource.read(file: words.last ?? "")
                 }
-            return DefinitionsComparison.Request(source: source, vhost: vhost, takesPasswords: passwords)
+            return DefinitionsComparison.Request(
+                source: stripMirroring ? source.withoutMirroring : source, vhost: vhost, takesPasswords: passwords)
         }
     }
 }

@@ -56,6 +56,7 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost {
             endpoints: [endpoint], settings: settings, interval: display.interval ?? .seconds(1),
             mover: try running.mover(), drills: try running.drills())
         (embedded.onTimeline, embedded.onPurgeWithCopy) = (workload.timeline, endpoint.onPurge)
+        embedded.onConversion = workload.converting
         let session = ConsoleSession(broker: embedded, display: display)
         let end = await Result {
             if Screen.isAvailable { try await session.run() } else { try await Self.printOverview(session, workload) }

@@ -13,13 +13,13 @@ import WarrenTerminal
 /// `warren messages`: saves, restores and moves the messages of a queue, for scripts.
 struct MessagesCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "messages", abstract: "Save, restore or move the messages of a queue.",
+        commandName: "messages", abstract: "Save, restore or move messages; convert queues.",
         discussion:
             """
             A message leaves its queue only once it is safe at its target. Exits with 1 if any selected message was not \
             moved, or if the broker may have dropped one that was put back.
             """,
-        subcommands: [Save.self, Restore.self, Move.self])
+        subcommands: [Save.self, Restore.self, Move.self, Convert.self])
 
     struct Save: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
@@ -133,7 +133,22 @@ struct MessagesCommand: ParsableCommand {
         }
     }
 
-    /// What the three commands have in common.
+    /// The broker, and what the user allows there.
+    struct Consent: ParsableArguments {
+        @Flag(help: "Do not ask for confirmation.") var yes = false
+        @Flag(help: "Keep no safety copy of messages that the broker could drop.") var noCopy = false
+        @Flag(help: "Include messages published over AMQP 1.0 or MQTT, although they lose some fields.")
+        var allowConversion = false
+        @Option(help: EndpointOptions.unlockHelp) var unlock: [String] = []
+        @OptionGroup(title: "The broker") var remote: EndpointOptions
+
+        /// The folder for safety copies; nil if none may be made.
+        func safetyCopies(of target: RemoteTarget) -> String? {
+            noCopy || target.context?.allowsCopies == false ? nil : Options.log.copies(of: target.name)
+        }
+    }
+
+    /// What save, restore and move have in common.
     struct Options: ParsableArguments {
         static var log: ActionLog { .standard(environment: ProcessInfo.processInfo.environment) }
 
@@ -142,12 +157,10 @@ struct MessagesCommand: ParsableCommand {
                 "Only the messages that match this filter.", discussion: MessageSelection.hint, valueName: "filter"))
         var only = ""
         @Option(help: ArgumentHelp("At most this many messages.", valueName: "number")) var count: Int?
-        @Flag(help: "Do not ask for confirmation.") var yes = false
-        @Flag(help: "Keep no safety copy of messages that the broker could drop.") var noCopy = false
-        @Flag(help: "Include messages published over AMQP 1.0 or MQTT, although they lose some fields.")
-        var allowConversion = false
-        @Option(help: EndpointOptions.unlockHelp) var unlock: [String] = []
-        @OptionGroup(title: "The broker") var remote: EndpointOptions
+        @OptionGroup var consent: Consent
+
+        var remote: EndpointOptions { consent.remote }
+        private var yes: Bool { consent.yes }
 
         func validate() throws {
             if !(1...MoveOrder.all).contains(count ?? 1) {
@@ -163,7 +176,7 @@ struct MessagesCommand: ParsableCommand {
                 throw Failure("give the arguments as ADDRESS \(usage)", .usage)
             }
             var options = self
-            options.remote = try remote.adding(Array(words.prefix(addresses)))
+            options.consent.remote = try remote.adding(Array(words.prefix(addresses)))
             return (options, Array(words.dropFirst(addresses)))
         }
 
@@ -184,13 +197,10 @@ struct MessagesCommand: ParsableCommand {
             try await remote.withEndpoint { endpoint, target in
                 var order = make(remote.vhost ?? preferred ?? target.context?.vhost ?? fallback)
                 (order.selection, order.count) = (selection, count ?? order.count)
-                order.allowsConversion = allowConversion
+                order.allowsConversion = consent.allowConversion
                 let brokers = [target] + (other.map { [$0] } ?? [])
-                if !noCopy, target.context?.allowsCopies != false {
-                    order.safetyCopies = Self.log.copies(
-                        of: target.name)
-                }
-                for broker in brokers { try broker.checkAllowed(unlock: unlock) }
+                order.safetyCopies = consent.safetyCopies(of: target)
+                for broker in brokers { try broker.checkAllowed(unlock: consent.unlock) }
                 var destination: MessageMover.Destination?
                 var place = "Queue \(order.from.name) in vhost \(order.from.vhost) on \(endpoint.address)"
                 if other != nil || otherVhost != nil {
@@ -284,19 +294,10 @@ struct MessagesCommand: ParsableCommand {
             signal(SIGXFSZ, SIG_IGN)
             let risk = "up to \(MoveOrder.window.grouped) messages may be duplicated"
             return try await StopSignals.run(cleaningUpWithin: .seconds(15), else: risk) {
-                let (progress, start) = (ProgressLine(), ContinuousClock.now)
-                let shownAt = Mutex(start)
-                @Sendable func report(_ tally: MoveTally) {
-                    guard shownAt.withLock({ .now - $0 >= progress.interval }) else { return }
-                    shownAt.withLock { $0 = .now }
-                    let rate = Int(Double(tally.moved) / ((.now - start) / .seconds(1)))
-                    progress.show(
-                        "\(tally.moved.counting("message")), \(rate.grouped)/s"
-                            + (tally.waitsFor.map { "; waiting: \($0.visible)" } ?? ""))
-                }
+                let progress = MoveProgress()
                 let tally = try await Self.log.record(order, at: endpoint.address) {
                     defer { progress.end() }
-                    return try await move(report)
+                    return try await move { progress.show($0) }
                 }
                 // After a signal the command ends here.
                 if Task.isCancelled { Main.standardOutput("\(order.from.name): \(tally.words(order))".visible) }
@@ -304,4 +305,21 @@ struct MessagesCommand: ParsableCommand {
             }
         }
     }
+}
+
+/// Shows the progress of a move now and then.
+final class MoveProgress: Sendable {
+    private let line = ProgressLine()
+    private let start = ContinuousClock.now
+    private let shownAt = Mutex(ContinuousClock.now)
+
+    func show(_ tally: MoveTally, of queue: String? = nil) {
+        guard tally.moved > 0 || tally.waitsFor != nil, shownAt.withLock({ .now - $0 >= line.interval }) else { return }
+        shownAt.withLock { $0 = .now }
+        let rate = Int(Double(tally.moved) / ((.now - start) / .seconds(1)))
+        let figures = queue.map { " from \($0.visible)" } ?? ", \(rate.grouped)/s"
+        line.show(tally.moved.counting("message") + figures + (tally.waitsFor.map { "; waiting: \($0.visible)" } ?? ""))
+    }
+
+    func end() { line.end() }
 }

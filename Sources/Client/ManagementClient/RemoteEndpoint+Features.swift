@@ -1,7 +1,7 @@
 import NIOHTTP1
 package import WarrenManagementModel
 
-/// Feature flags, and deprecated features (RabbitMQ 3.13 and later).
+/// RabbitMQ lists and enables feature flags.
 extension RemoteEndpoint: FeatureInspecting {
     package func featureFlags() async throws(EndpointError) -> [FeatureFlag] {
         try await get("/api/feature-flags", "the list of feature flags", tag: "management")
@@ -16,10 +16,4 @@ extension RemoteEndpoint: FeatureInspecting {
                 body: try Transport.encode(JSONValue.object([:]))))
     }
 
-    /// The deprecated features, or only those in use.
-    package func deprecatedFeatures(onlyUsed: Bool) async throws(EndpointError) -> [DeprecatedFeature] {
-        try await get(
-            "/api/deprecated-features" + (onlyUsed ? "/used" : ""), "the list of deprecated features", tag: "management"
-        )
-    }
 }

@@ -137,7 +137,7 @@ package final class MessageMover: MessageMoving {
     }
 
     /// Connects to the first address of a broker that answers.
-    private static func connect(to broker: Destination, on loop: any EventLoop) async throws -> MoveRun.End {
+    static func connect(to broker: Destination, on loop: any EventLoop) async throws -> MoveRun.End {
         let found = try await broker.mover.addresses()
         let proof = await BrokerProof(broker.mover.origin, at: broker.endpoint, onlyReads: false)
         var failure = EndpointError.unreachable("AMQP", reason: "no address is known")

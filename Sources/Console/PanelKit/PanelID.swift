@@ -3,9 +3,7 @@ package enum PanelID: String, CaseIterable, Sendable {
     case overview, queues, exchanges, connections, channels, nodes, failover, policies, consumers
     case users, permissions, vhosts, parameters, definitions, contexts, streams, messages, shovels
     case federationLinks = "federation-links"
-    case featureFlags = "feature-flags"
-    case deprecatedFeatures = "deprecated-features"
-    case diagnosis, audit, drills, events
+    case diagnosis, audit, upgrade, drills, events
 
     package var name: String { rawValue }
 
@@ -16,6 +14,7 @@ package enum PanelID: String, CaseIterable, Sendable {
         case .definitions: "differences"
         case .diagnosis: "problems"
         case .audit: "results"
+        case .upgrade: "items"
         default: name.replacing("-", with: " ")
         }
     }
@@ -34,7 +33,7 @@ package enum PanelID: String, CaseIterable, Sendable {
     var hides: HiddenObjects {
         switch self {
         case .overview, .connections, .channels, .consumers: .otherUsers
-        case .queues, .exchanges, .policies, .streams, .shovels, .federationLinks, .deprecatedFeatures, .audit:
+        case .queues, .exchanges, .policies, .streams, .shovels, .federationLinks, .upgrade, .audit:
             .otherVhosts
         default: .nothing
         }

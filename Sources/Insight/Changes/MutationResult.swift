@@ -14,11 +14,14 @@ package enum MutationResult: Hashable, Sendable {
     case returned(Int, atRisk: MessagesAtRisk? = nil)
     /// Messages were moved or copied.
     case moved(MoveTally, by: MoveOrder)
+    /// A conversion to a quorum queue has ended, in whichever way.
+    case converted(ConversionResult)
 
     package var atRisk: [MessagesAtRisk] {
         switch self {
         case .returned(_, let atRisk): atRisk.map { [$0] } ?? []
         case .moved(let tally, _): tally.atRisk
+        case .converted(let conversion): conversion.atRisk
         case .accepted, .removed, .published, .compared: []
         }
     }

@@ -112,7 +112,7 @@ func removedMember() throws {
     #expect(state.lines.contains { $0.contains("on warren2") && $0.contains("members 2/2") })
 }
 
-@Test("a mirrored queue shows which mirrors are in sync and says that it is deprecated")
+@Test("a mirrored queue shows which mirrors are in sync and says that RabbitMQ 4 has none")
 func mirrored() throws {
     var state = try console(columns: 120, rows: 30, panel: .queues)
     #expect(state.lines.contains { $0.contains("payments") && $0.contains(" mirrored ") })
@@ -122,7 +122,7 @@ func mirrored() throws {
     #expect(text.contains("warren2 LEADER"))
     #expect(text.contains("warren1 mirror, NOT in sync"))
     #expect(text.contains("warren3 mirror, in sync"))
-    #expect(text.contains("Mirrored classic queues are deprecated: use a quorum queue."))
+    #expect(text.contains("RabbitMQ 4 has no mirrored queues."))
 }
 
 @Test("members are added, removed and made leader by forms, of quorum queues only and not in a read-only console")

@@ -1,4 +1,5 @@
 import Testing
+import WarrenMessagesModel
 
 @testable import WarrenClusterPanels
 @testable import WarrenConsoleApp
@@ -63,7 +64,7 @@ struct ActionCheck {
             state.pageRequest.vhost = "/"
             #expect(press().contains { if case .monitor(.list(let page)) = $0 { page.vhost == nil } else { false } })
         case .declareQueue, .declareExchange, .bind, .publish, .browse, .move, .setPolicy, .editPolicy: checkForm()
-        case .purgeQueue, .deleteQueue, .deleteExchange, .closeConnection, .clearPolicy: checkConfirmation()
+        case .purgeQueue, .deleteQueue, .deleteExchange, .closeConnection, .clearPolicy, .convert: checkConfirmation()
         case _ where Self.administration[action] != nil: try checkAdministration()
         case .tail, .readStream, .filterMessages, .bodyFormat, .previousMessage, .nextMessage, .changeReading,
             .readAgain:
@@ -79,7 +80,10 @@ struct ActionCheck {
         case .undo:
             _ = press()
             #expect(state.status?.text == "undo: nothing to undo; U lists the safety copies")
-        case .restartShovel, .restartLink, .enableFlag: checkPlugins()
+        case .restartShovel, .restartLink, .fixForUpgrade: checkPlugins()
+        case .upgradeTarget:
+            _ = press()
+            #expect(state.flowingText.contains("RabbitMQ 3.13.7 → 4.2") && !state.flowingText.contains("takes 2 steps"))
         case .faster: #expect(press().isEmpty && state.status?.text == "faster: only in warren replay")
         case .savePast:
             _ = state.update(.monitor(state.monitor), at: state.now)
@@ -219,10 +223,14 @@ struct ActionCheck {
         var mutation: Mutation?
         // The first exchange is the default exchange, which cannot be deleted.
         for case .reread(_, let read) in press(
-            after: action == .deleteExchange ? ["j", "j"] : action == .closeConnection ? ["j"] : [])
+            after: action == .deleteExchange
+                ? ["j", "j"] : action == .closeConnection ? ["j"] : action == .convert ? ["g", "j", "j", "j"] : [])
         { mutation = read }
         let queue = QueueID(vhost: "/", name: "invoices")
         switch action {
+        case .convert:
+            #expect(
+                mutation == .convert(Conversion.order(for: QueueID(vhost: "/", name: "payments"), safetyCopies: nil)))
         case .purgeQueue: #expect(mutation == .purgeQueue(queue))
         case .deleteQueue: #expect(mutation == .deleteQueue(queue, ifEmpty: false, ifUnused: false))
         case .deleteExchange: #expect(mutation == .deleteExchange(ObjectID(vhost: "/", name: "audit")))

@@ -12,7 +12,9 @@ struct FixtureEndpoint: Inspecting {
     var channelList = Fixture.channels
     var totals = Fixture.overview(step: 0)
 
-    func capabilities() -> EndpointCapabilities { EndpointCapabilities(product: .rabbitMQ, version: version) }
+    func capabilities() -> EndpointCapabilities {
+        EndpointCapabilities(product: .rabbitMQ, version: version, hasPolicies: !policyList.isEmpty)
+    }
 
     func overview() -> Overview { totals }
 

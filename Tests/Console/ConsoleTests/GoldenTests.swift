@@ -18,7 +18,7 @@ struct Screens {
         ("exchanges", .exchanges, ["j", "j"]), ("exchange", .exchanges, ["j", "j", "j", .enter]),
         ("connections", .connections, []), ("connection", .connections, ["j", .enter]),
         ("channels", .channels, []), ("channel", .channels, ["j", .enter]), ("nodes", .nodes, []),
-        ("shovels", .shovels, ["j"]), ("deprecated features", .deprecatedFeatures, []),
+        ("shovels", .shovels, ["j"]), ("upgrade", .upgrade, []),
         ("node", .nodes, [.enter]), ("help", .queues, ["?"]), ("actions", .queues, ["a"]), ("purge", .queues, ["p"]),
         ("declare", .queues, ["c"]), ("filter", .queues, ["/", "o", "r"]),
         ("users", .users, []), ("permissions", .permissions, []), ("permission", .permissions, [.enter]),

@@ -59,7 +59,7 @@ func emptyKeyFile(text: String) throws {
             "'c' is already bound to 'declare' in Overview, Queues; give one of them another key"
         ),
         ("pause: N\nredraw:\n  - N\n", [3], ["redraw"], "'N' is already bound to 'pause' in"),
-        ("purge: [alt-x, Q]\n\nnope: 1\npause: up", [1, 3, 4], ["purge", "nope", "pause"], "there is no"),
+        ("purge: [alt-x, Z]\n\nnope: 1\npause: up", [1, 3, 4], ["purge", "nope", "pause"], "there is no"),
     ] as [(String, [Int], [String?], String)])
 func keyFileErrors(text: String, lines: [Int], fields: [String?], reason: String) {
     #expect {

@@ -50,7 +50,7 @@ private func hiddenPanels() throws {
     var broker = EndpointCapabilities.embedded(version: "1")
     broker.hasPolicies = false
     var state = try Fixture.console(columns: 200, monitor: Fixture.monitor(capabilities: broker))
-    let lacking: [PanelID] = [.policies, .streams, .shovels, .federationLinks, .featureFlags]
+    let lacking: [PanelID] = [.policies, .streams, .shovels, .federationLinks]
     #expect(state.hiddenPanels == lacking)
     #expect(
         Set(ActionMenu.panels(state).actions) == Set(PanelID.allCases.filter { !lacking.contains($0) }.map(Action.show))

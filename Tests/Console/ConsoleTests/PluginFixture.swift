@@ -1,6 +1,7 @@
 import Foundation
 import Testing
 
+@testable import WarrenAudit
 @testable import WarrenClusterPanels
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
@@ -60,12 +61,34 @@ extension Fixture {
         monitor[AuditResults.list] = Sample(value: audit, sampledAt: .seconds(60))
         monitor[.shovels] = Sample(value: shovels, sampledAt: .seconds(60))
         monitor[.federationLinks] = Sample(value: federationLinks, sampledAt: .seconds(60))
-        monitor[.featureFlags] = Sample(value: featureFlags, sampledAt: .seconds(60))
-        let uses = Deprecation.all.prefix(3).map {
-            DeprecatedUse(DeprecatedFeature(name: $0.name), DeprecationSearch(policies: policies), usedByBroker: nil)
-        }
-        monitor[.deprecatedFeatures] = Sample(value: uses, sampledAt: .seconds(60))
+        monitor[UpgradePanel.list] = Sample(value: upgrade, sampledAt: .seconds(60))
     }
+
+    static let upgrade: [UpgradeResults] = {
+        var survey = BrokerSnapshot(
+            source: "http://mq.example:15672", broker: EndpointCapabilities(product: .rabbitMQ, version: "3.13.7"))
+        survey.queues = decoded(
+            """
+            [{"vhost": "/", "name": "billing.invoice-generation", "durable": true, "policy": "ha-billing"},
+             {"vhost": "/", "name": "orders", "type": "quorum", "durable": true}]
+            """)
+        survey.policies = [
+            PolicyInfo(vhost: "/", name: "ha-billing", pattern: "^billing", definition: ["ha-mode": "all"])
+        ]
+        do {
+            var snapshot = try UpgradeSnapshot(survey)
+            snapshot.flags = featureFlags
+            snapshot.connections = decoded(
+                """
+                [{"name": "10.0.4.7:51234 -> 10.0.0.1:5672", "protocol": "AMQP 0-9-1", "frame_max": 4096, "user": "web",
+                  "peer_host": "10.0.4.7", "client_properties": {"connection_name": "storefront"}}]
+                """)
+            return try snapshot.goals.map { UpgradeResults(try UpgradeChecklist(snapshot, goal: $0)) }
+        } catch {
+            Issue.record(error)
+            return []
+        }
+    }()
 }
 
 extension ConsoleState {
@@ -74,14 +97,16 @@ extension ConsoleState {
 }
 
 extension ActionCheck {
-    /// The first row of each panel can be restarted or enabled.
+    /// The first item of each panel can be restarted or enabled.
     mutating func checkPlugins() {
         let expected: [Action: Mutation] = [
             .restartShovel: .restartShovel(ObjectID(vhost: "/", name: "archive")),
             .restartLink: .restartLink(ObjectID(vhost: "/", name: "queue mail from up")),
-            .enableFlag: .enableFlag("detailed_queues_endpoint"),
+            .fixForUpgrade: .enableFlag("detailed_queues_endpoint"),
         ]
-        let asked = press().compactMap { if case .reread(_, let mutation) = $0 { mutation } else { nil } }
+        let asked = press(after: action == .fixForUpgrade ? ["j"] : []).compactMap {
+            if case .reread(_, let mutation) = $0 { mutation } else { nil }
+        }
         #expect(asked == [expected[action]])
     }
 }

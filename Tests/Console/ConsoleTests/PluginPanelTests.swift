@@ -85,56 +85,41 @@ private func federationLink() throws {
 }
 
 @Test(
-    "Warren has no shovels, links or flags, and says so", arguments: [PanelID.shovels, .federationLinks, .featureFlags])
+    "Warren has no shovels or links, and says so", arguments: [PanelID.shovels, .federationLinks])
 private func notOnWarren(panel: PanelID) throws {
     let state = try console(.queues) { $0.capabilities = .embedded(version: "1") }
     #expect(state.refusal(of: .show(panel))?.hasPrefix("Warren has no ") == true)
 }
 
-@Test("only a disabled stable flag is a problem, and an enabled flag cannot be enabled")
-private func flagRows() throws {
-    var state = try console(.featureFlags)
-    #expect(state.list.rows.map(\.isProblem) == [true, false, false])
-    _ = state.press(["G", "c"])
-    #expect(state.dialog == nil && state.status?.text.contains("quorum_queue is already enabled") == true)
+@Test("the upgrade checklist offers no experimental flag, and keeps ha-mode until the policy's queue is converted")
+private func upgradeChecklist() throws {
+    var state = try console(.upgrade)
+    #expect(!state.flowingText.contains("khepri_db"))
+    _ = state.press(["/"] + "ha-billing".map(Key.character) + [.enter, "f"])
+    #expect(state.dialog == nil && state.status?.text.contains("First convert its 1 mirrored queue") == true)
 }
 
-@Test("the confirmation of a flag says that it cannot be undone, and warns first of an experimental one")
-private func flagConfirmation() {
-    let texts = Fixture.featureFlags.map { BlastRadius.enabling($0).describe("") }
-    #expect(texts[0][0].hasPrefix("This cannot be undone.") && texts[1][1] == texts[0][0])
-    #expect(texts[1][0].hasPrefix("EXPERIMENTAL. A later version may be unable to upgrade"))
-}
-
-@Test("a broker without a list of deprecated features is searched for those that RabbitMQ 4 drops")
-private func deprecationsOnOldBrokers() async throws {
-    var channel = ChannelInfo(name: "a -> b (1)")
-    channel.globalPrefetchCount = 10
-    let uses = try await DeprecatedUse.read(FixtureEndpoint(version: "3.10.8", channelList: [channel]))
-    #expect(uses.count == 5 && uses.allSatisfy { $0.isUsed == ($0.feature.name == "global_qos") })
-    var state = try console(.deprecatedFeatures) { $0[.deprecatedFeatures].value = uses }
-    _ = state.press(["!", .enter, "G", .enter])
-    #expect(state.panel == .channels && state.list.opened?.name == channel.name)
-}
-
-@Test("an exclusive transient queue is no user of the deprecated feature")
-private func transientQueues() {
+@Test(
+    "the dialog that removes ha-mode says which queues lose their mirrors, and which quorum queues get the rest of the policy"
+)
+private func removingMirrors() async throws {
+    var policy = PolicyInfo(
+        vhost: "/", name: "ha", pattern: "^jobs", definition: ["ha-mode": "all", "message-ttl": 60_000])
     let queues: [QueueInfo] = Fixture.decoded(
-        #"""
-        [{"vhost":"/","name":"a","durable":false,"exclusive":true},{"vhost":"/","name":"b","durable":false},
-         {"vhost":"/","name":"c","durable":true,"exclusive":null}]
-        """#)
-    let feature = DeprecatedFeature(name: "transient_nonexcl_queues")
-    #expect(DeprecatedUse(feature, DeprecationSearch(queues: queues), usedByBroker: []).users.map(\.ref.name) == ["b"])
+        #"[{"vhost":"/","name":"jobs.old","type":"classic"},{"vhost":"/","name":"jobs.new","type":"quorum"}]"#)
+    let endpoint = FixtureEndpoint(version: "3.13.7", policyList: [policy], queueList: queues)
+    policy.definition = policy.definition.withoutMirroring
+    let text = try await BlastRadius.setting(policy, at: endpoint).sentences(at: .zero).joined(separator: " ")
+    #expect(text.contains("on one node only: jobs.old.") && text.contains("these quorum queues: jobs.new."))
 }
 
-@Test("a feature that neither the broker nor the console could check is not called unused")
-private func unknownUse() {
-    let search = DeprecationSearch(gaps: [.channels: "not read", .queues: "too many"])
-    func isUsed(_ name: String, _ used: Set<String>?) -> Bool? {
-        DeprecatedUse(DeprecatedFeature(name: name), search, usedByBroker: used).isUsed
-    }
-    #expect(isUsed("global_qos", []) == nil && isUsed("a_future_one", []) == nil)
-    let transient = "transient_nonexcl_queues"
-    #expect([isUsed(transient, nil), isUsed(transient, []), isUsed(transient, [transient])] == [nil, false, true])
+@Test("a new default queue type names the classic queues whose clients would fail")
+private func defaultQueueType() async throws {
+    let queues: [QueueInfo] = Fixture.decoded(
+        #"[{"vhost":"/","name":"old","type":"classic","durable":true},{"vhost":"/","name":"new","type":"quorum"}]"#)
+    let radius = try await BlastRadius.defaulting(
+        to: "quorum", in: "/", at: FixtureEndpoint(version: "3.13.7", queueList: queues))
+    #expect(
+        radius.warnings == ["Clients that declare an existing classic queue without x-queue-type will fail (406): old."]
+    )
 }

@@ -4,6 +4,7 @@ import Testing
 @testable import WarrenConsoleApp
 @testable import WarrenDiagnosis
 @testable import WarrenMonitor
+@testable import WarrenOverviewPanels
 
 /// "Safe to stop" is a promise.
 @Suite struct SafeToStopTests {
@@ -78,7 +79,7 @@ extension FixtureEndpoint: FeatureInspecting {
     func featureFlags() -> [FeatureFlag] {
         Fixture.decoded(#"[{"name": "harmless", "state": "disabled", "stability": "stable"}]"#)
     }
-    func deprecatedFeatures(onlyUsed: Bool) -> [DeprecatedFeature] { [] }
+
     func enableFeatureFlag(_ name: String) { Issue.record("a flag was enabled without a confirmation") }
 }
 

@@ -64,4 +64,22 @@ struct DemoTourTests {
                 && screen.contains { $0.contains("ready<50") }
         }
     }
+
+    @Test("the demo's mirrored queue is converted by key, and its clients return to the quorum queue")
+    func conversion() async throws {
+        let terminal = try await TmuxSession([Repository.warren, "demo"])
+        try await terminal.wait(forText: "Tour 1/6")
+        try terminal.type("2/payments")
+        try terminal.press("Enter")
+        try await terminal.wait(forText: "mirrored")
+        try terminal.press("Q")
+        try await terminal.wait(forText: "Clients must declare it")
+        // A dialog ignores keys in its first moments.
+        try await Task.sleep(for: .milliseconds(400))
+        try terminal.press("y")
+        try await terminal.wait(forText: "payments: converted to a quorum queue")
+        try terminal.type("/ consumers=1 type=quorum")
+        try terminal.press("Enter")
+        try await terminal.wait(forText: "1 of 9 queues")
+    }
 }

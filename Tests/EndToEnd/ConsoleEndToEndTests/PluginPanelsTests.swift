@@ -25,7 +25,7 @@ struct PluginPanelsTests {
             try await restartShovel(headless, api, uri)
             try await restartLink(headless, api, uri)
             try await enableFlag(headless, api)
-            try await findTransientQueue(headless, api)
+
         } catch {
             Issue.record(error)
         }
@@ -68,20 +68,11 @@ struct PluginPanelsTests {
 
     private func enableFlag(_ headless: HeadlessConsole, _ api: API) async throws {
         #expect(try api.call("GET", "feature-flags").contains(#""state":"disabled""#))
-        await headless.run("feature-flags")
-        await headless.press(["!"])
-        try await headless.wait(for: "the disabled flag") { $0.list.selection?.name == Self.flag }
-        try await confirm("c", headless)
+        await headless.run("upgrade")
+        try await headless.wait(for: "the disabled flag") { $0.list.rows.contains { $0.ref.name == Self.flag } }
+        await headless.press(["j"])
+        try await confirm("f", headless)
         #expect(try !api.call("GET", "feature-flags").contains(#""state":"disabled""#))
-    }
-
-    private func findTransientQueue(_ headless: HeadlessConsole, _ api: API) async throws {
-        try api.put("queues/%2F/scratch", #"{"durable":false}"#)
-        await headless.run("deprecated-features")
-        await headless.press(["!"])
-        try await headless.wait(for: "the feature in use") { $0.list.selection?.name == "transient_nonexcl_queues" }
-        await headless.press([.enter, "G", .enter])
-        #expect(headless.state.list.opened == .queue(QueueID(vhost: "/", name: "scratch")))
     }
 
     private func confirm(_ key: Key, _ headless: HeadlessConsole) async throws {

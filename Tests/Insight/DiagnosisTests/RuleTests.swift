@@ -331,6 +331,18 @@ private let clients: [Situation] = [
 private let stream: JSONValue = .object(["vhost": "/", "name": "log"])
 
 private let surroundings: [Situation] = [
+    Situation(
+        "a conversion was killed", "critical unfinished-conversion warren.convert.jobs",
+        saying: "the conversion of jobs"
+    ) { scene, _ in
+        scene.queue("jobs")
+        scene.queue("warren.convert.jobs", ready: 500)
+    },
+    Situation("a conversion takes long") { scene, _ in
+        scene.queue("jobs")
+        scene.queue("warren.convert.jobs", ready: 500)
+        scene.queue("warren.converting.jobs")
+    },
     Situation("the broker does not answer", "critical broker-unreachable broker", minutes: 1) { scene, _ in
         scene.readings = [.contact(failure: "no route")]
     },

@@ -23,6 +23,8 @@ struct BulkRun: Sendable {
     private var stopReason: String?
     /// False if the first step of an undo has failed.
     private var isRestored = true
+    /// What may have happened to the messages of converted queues, by queue.
+    private var caveats: [String] = []
 
     init(_ mutations: [Mutation], verb: String, undo: Undo?) {
         self.verb = verb
@@ -44,6 +46,13 @@ struct BulkRun: Sendable {
             )
             // The undo is offered again, and goes on where it has stopped.
             isRestored = tally.nextLine == nil
+        case .success(.converted(let conversion)):
+            let words = "\(conversion.names.queue.name): \(conversion.words)"
+            if conversion.problem != nil {
+                (failed, firstError) = (failed + 1, firstError ?? words)
+            } else if !conversion.caveats.isEmpty {
+                caveats.append(words)
+            }
         case .success: break
         case .failure(let error):
             failed += 1
@@ -71,8 +80,9 @@ struct BulkRun: Sendable {
     /// The progress, or at the end the result.
     var status: StatusMessage {
         let gone =
-            removed > 0
-            ? ", \(removed.grouped) messages deleted" : moved.map { ", " + $0.tally.words($0.order) } ?? ""
+            (removed > 0
+                ? ", \(removed.grouped) messages deleted" : moved.map { ", " + $0.tally.words($0.order) } ?? "")
+            + caveats.map { "; " + $0 }.joined()
         if dropped > 0 {
             let errors = failed > 0 ? "\(failed) failed: \(firstError ?? "")" : nil
             let reasons = [stopReason, errors].compactMap { $0 }
@@ -85,7 +95,8 @@ struct BulkRun: Sendable {
             return StatusMessage(outcome: .pending, text: "\(verb): \(done) of \(total)\(gone)\(stop)")
         }
         guard failed > 0 else {
-            return StatusMessage(outcome: .accepted, text: "\(verb): \(total) of \(total) accepted\(gone)")
+            return StatusMessage(
+                outcome: caveats.isEmpty ? .accepted : .warning, text: "\(verb): \(total) of \(total) accepted\(gone)")
         }
         return StatusMessage(
             outcome: .failed, text: "\(verb): \(failed) of \(total) failed\(gone): \(firstError ?? "")")

@@ -34,6 +34,10 @@ extension StatusMessage {
             return StatusMessage(
                 outcome: deleted ? .accepted : tally.outcome,
                 text: "\(what): \(tally.words(order))\(deleted ? "; the queue was deleted" : "")")
+        case .success(.converted(let conversion)):
+            return StatusMessage(
+                outcome: conversion.problem != nil ? .failed : conversion.caveats.isEmpty ? .accepted : .warning,
+                text: "\(conversion.names.queue.name): \(conversion.words)")
         case .success(.accepted):
             return StatusMessage(outcome: .accepted, text: "\(what): accepted")
         case .failure(let error) where error.leavesResultUnknown && !mutation.onlyReads:

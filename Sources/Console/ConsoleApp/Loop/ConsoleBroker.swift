@@ -20,6 +20,9 @@ package struct ConsoleBroker: Sendable {
     package var onTimeline: (@Sendable (_ isShown: Bool) -> Void)?
     /// Called after a purge that has kept a copy. The broker itself sees only a consumer, and no purge.
     package var onPurgeWithCopy: (@Sendable (_ vhost: String, _ queue: String) -> Void)?
+
+    /// Called when the conversion of a queue begins and ends. The demo stops its clients meanwhile, as an operator would.
+    package var onConversion: (@Sendable (QueueID, _ isRunning: Bool) -> Void)?
     /// The tunnel through which it is reached.
     package var tunnel: Tunnel?
 

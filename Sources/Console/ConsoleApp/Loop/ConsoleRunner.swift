@@ -181,6 +181,7 @@ struct Session {
             mailbox.post(.performed(mutation, .failure(.notBegun("the change", reason: reason))))
             return nil
         }
+        let onConversion = mutation.kind == .conversion ? broker.onConversion : nil
         return Task {
             var record = ActionRecord(mutation, endpoint: endpoint.address, time: Date())
             do {
@@ -190,7 +191,9 @@ struct Session {
                 mailbox.post(.performed(mutation, .failure(.notBegun("the change", reason: reason))))
                 return
             }
+            onConversion?(mutation.target, true)
             let result = await mutation.run(context)
+            onConversion?(mutation.target, false)
             record.end(with: result, at: Date())
             do {
                 try log.append(record)

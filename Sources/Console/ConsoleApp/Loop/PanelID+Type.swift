@@ -20,8 +20,7 @@ extension PanelID {
         case .messages: MessagesPanel.self
         case .shovels: ShovelsPanel.self
         case .federationLinks: FederationPanel.self
-        case .featureFlags: FeatureFlagsPanel.self
-        case .deprecatedFeatures: DeprecatedFeaturesPanel.self
+        case .upgrade: UpgradePanel.self
         case .diagnosis: DiagnosisPanel.self
         case .audit: AuditPanel.self
         case .drills: DrillsPanel.self

@@ -76,7 +76,7 @@ package struct Mutation: Sendable {
     package typealias Work = @Sendable (BrokerServices) async throws(EndpointError) -> MutationResult
 
     /// The changes that other parts of the console must recognise, however they are carried out.
-    package enum Kind: Sendable { case purge, other }
+    package enum Kind: Sendable { case purge, conversion, other }
 
     /// Work that takes long, and that ends cleanly when it is cancelled. One of each kind runs at a time.
     package struct Job: Hashable, Sendable {

@@ -63,6 +63,9 @@ extension SideEffects.Warning {
         case .queueExpires(let time):
             "Queues are deleted with their messages after \(Figures.age(.milliseconds(time))) without use: \(names)."
         case .retention: "Streams discard their oldest segments to meet the new retention: \(names)."
+        case .mirrorsEnd: "These queues lose their mirrors, so their messages are then on one node only: \(names)."
+        case .appliesToQuorumQueues:
+            "Without ha-mode, the policy's other settings also apply to these quorum queues: \(names)."
         case .policyReplaced(let policy): "The policy \(policy) no longer applies to \(names)."
         }
     }

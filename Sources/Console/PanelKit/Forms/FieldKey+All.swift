@@ -33,6 +33,7 @@ extension FieldKey {
     package static let password = Self("password")
     package static let passwordAgain = Self("again")
     package static let passwords = Self("passwords")
+    package static let stripMirroring = Self("no mirroring")
     package static let pattern = Self("pattern")
     package static let persistent = Self("persistent")
     package static let plainHTTP = Self("plain HTTP")

@@ -97,7 +97,7 @@ package struct BrokerSnapshot: Sendable {
     }
 
     /// A list that the audit can do without: a refusal becomes a gap.
-    private mutating func optional<Value>(
+    mutating func optional<Value>(
         _ things: String, _ read: () async throws(EndpointError) -> Value
     ) async throws(EndpointError) -> Value? {
         do throws(EndpointError) {

@@ -8,17 +8,9 @@ extension PolicyIndex {
         let name = "audit.\(kind == "queues" ? "queue" : "exchange").\(id.name)"
         let top = topPriority[id.vhost.exact] ?? 0
         let policy = PolicyInfo(
-            vhost: id.vhost, name: name, pattern: "^\(Self.escaped(id.name))$", appliesTo: kind,
+            vhost: id.vhost, name: name, pattern: PolicyInfo.pattern(only: id.name), appliesTo: kind,
             priority: top == .max ? top : top + 1, definition: definition(old, in: id.vhost).merging(settings) { $1 })
         return .setPolicy(policy, replacing: old === name ? nil : old, seen: ordinary[id.vhost.exact] ?? [])
     }
 
-    private static func escaped(_ name: String) -> String {
-        var pattern = String.UnicodeScalarView()
-        for scalar in name.unicodeScalars {
-            if #"\^$.|?*+()[]{}"#.unicodeScalars.contains(scalar) { pattern.append("\\") }
-            pattern.append(scalar)
-        }
-        return String(pattern)
-    }
 }

@@ -12,8 +12,8 @@ extension Auditor {
                     loss: queue.isTemporary
                         ? "The queue is temporary: its messages are lost when its consumers leave or its node restarts."
                         : "The queue is not durable: all its messages are lost when its node restarts.",
-                    remedy: "Recreate it as durable\(queue.isTemporary ? " or exclusive" : ""). RabbitMQ 4 is "
-                        + "removing transient queues that are not exclusive.")
+                    remedy: "Recreate it as durable\(queue.isTemporary ? " or exclusive" : ""). RabbitMQ 4.3 "
+                        + "refuses transient queues that are not exclusive, unless it is configured to permit them.")
             ]
         }
         var found: [Finding] = []
@@ -64,7 +64,7 @@ extension Auditor {
         if queue.dropsHead {
             let limit = [queue.maxLength?.counting("message"), queue.maxBytes?.counting("byte")].compactMap { $0 }
             let refusing =
-                queue.kind == .classic && queue.declares("overflow")
+                queue.kind == .classic && queue.declares("overflow") || deadLetterConflict(of: queue) != nil
                 ? addingDeadLetters(to: queue) : setting(["overflow": "reject-publish"], of: queue)
             found.append(
                 finding(
@@ -75,7 +75,8 @@ extension Auditor {
                     // Most queues do not listen to the nack for a dead letter.
                     remedy: holdsDeadLetters
                         ? "Remove the limit: a full queue also loses the dead letters that it refuses."
-                        : "Set overflow to reject-publish, so that publishers get a nack, or add a dead-letter exchange.",
+                        : deadLetterConflict(of: queue)
+                            ?? "Set overflow to reject-publish, so that publishers get a nack, or add a dead-letter exchange.",
                     changes: holdsDeadLetters ? [] : refusing))
         }
         if let time = queue.messageTTL {
@@ -85,7 +86,8 @@ extension Auditor {
                     loss: time == 0
                         ? "A message is dropped unless a consumer takes it at once."
                         : "A message that waits longer than \(time.asDuration) is dropped.",
-                    remedy: "Add a dead-letter exchange, unless old messages are worthless.",
+                    remedy: deadLetterConflict(of: queue)
+                        ?? "Add a dead-letter exchange, unless old messages are worthless.",
                     changes: addingDeadLetters(to: queue)))
         }
         return found + [deliveryLimit(of: queue, holdsDeadLetters: holdsDeadLetters)].compactMap { $0 }
@@ -100,7 +102,8 @@ extension Auditor {
         guard holdsDeadLetters else {
             return finding(
                 .deliveryLimit, .warning, queue, loss: "A message \(end)",
-                remedy: "Add a dead-letter exchange.", changes: addingDeadLetters(to: queue))
+                remedy: deadLetterConflict(of: queue) ?? "Add a dead-letter exchange.",
+                changes: addingDeadLetters(to: queue))
         }
         // The chain of dead-letter queues must end somewhere.
         let canLift = survey.broker.product == .warren || survey.broker.isRabbitMQ4
@@ -110,8 +113,30 @@ extension Auditor {
             changes: canLift && !queue.declares("delivery-limit") ? setting(["delivery-limit": -1], of: queue) : [])
     }
 
-    /// The changes that give a queue a dead-letter queue of its own. The default exchange leads there.
-    private func addingDeadLetters(to queue: QueueFacts) -> [Change] {
+    private func losingPolicy(of queue: QueueFacts) -> PolicyInfo? {
+        deadLetterPolicies.matching(queue.id, PolicySubject(queueType: QueueType(rawValue: queue.kind.rawValue)))
+    }
+
+    /// For a queue without a dead-letter exchange: why a policy that matches it and sets one does not apply.
+    func deadLetterConflict(of queue: QueueFacts) -> String? {
+        guard let loser = losingPolicy(of: queue),
+            let whole = survey.policies.first(where: { $0.id == loser.id && !$0.isOperator })
+        else { return nil }
+        let start = "The policy \(loser.name) sets a dead-letter exchange, but"
+        let lacking = whole.settings(lackedBy: QueueType(rawValue: queue.kind.rawValue), in: PolicyTable(survey.broker))
+        if !lacking.isEmpty {
+            return
+                "\(start) a policy with \(lacking.joined(separator: ", ")) does not apply to a \(queue.kind.rawValue) queue. Give the queue a policy without that."
+        }
+        return queue.info.policy.map {
+            "\(start) only one policy applies to a queue, and \($0) wins. Put the settings of both into one policy."
+        }
+    }
+
+    /// The changes that give a queue the dead-letter exchange of a losing policy, or else a dead-letter queue of its own, to
+    /// which the default exchange leads.
+    func addingDeadLetters(to queue: QueueFacts) -> [Change] {
+        if let loser = losingPolicy(of: queue) { return setting(loser.definition, of: queue) }
         guard !queue.declares("dead-letter-routing-key") else { return [] }
         let target = QueueID(vhost: queue.id.vhost, name: queue.name + ".dead-letters")
         var settings: [String: JSONValue] = [

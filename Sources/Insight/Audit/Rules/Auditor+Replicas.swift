@@ -65,14 +65,14 @@ extension Auditor {
                     loss:
                         "Its messages are only on \(queue.info.node ?? "one node"): they are lost with that disk, and "
                         + "while that node is down it takes no new ones.",
-                    remedy: "Recreate it as a quorum queue, and move its messages there."))
+                    remedy: "Convert it to a quorum queue (warren messages convert)."))
         }
         guard hasPolicy else { return found }
         found.append(
             finding(
                 .mirroredQueue, .note, queue,
                 loss: "After an upgrade to RabbitMQ 4 the queue has no mirrors: one disk failure loses its messages.",
-                remedy: "Recreate it as a quorum queue before the upgrade."))
+                remedy: "Convert it to a quorum queue before the upgrade (warren messages convert)."))
         // RabbitMQ 3, "Classic Queue Mirroring": unsynchronised mirrors. Warren has the safer default.
         let usual = survey.broker.product == .warren ? "when-synced" : "always"
         let promotesAny = queue.policy["ha-promote-on-failure"]?.stringValue ?? usual == "always"

@@ -5,6 +5,8 @@ import WarrenTopology
 struct Auditor {
     let survey: BrokerSnapshot
     let policies: PolicyIndex
+    /// Only the policies that set a dead-letter exchange, each without the keys that could keep it from a queue.
+    let deadLetterPolicies: PolicyIndex
     let routing: RoutingTable
     /// The queues that are audited.
     let queues: [QueueFacts]
@@ -23,6 +25,14 @@ struct Auditor {
         self.survey = survey
         let policies = PolicyIndex(survey.policies, on: survey.broker)
         self.policies = policies
+        deadLetterPolicies = PolicyIndex(
+            survey.policies.filter { $0.definition["dead-letter-exchange"] != nil }.map { policy in
+                var reduced = policy
+                reduced.definition = policy.definition.filter {
+                    ["dead-letter-exchange", "dead-letter-routing-key"].contains($0.key)
+                }
+                return reduced
+            }, on: survey.broker)
         // A broker does not report that a pattern has reached the limit of matching. So every pattern is tried here.
         if survey.isLive {
             for queue in survey.queues { _ = policies.choice(for: queue) }

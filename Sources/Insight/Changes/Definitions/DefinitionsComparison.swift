@@ -144,7 +144,8 @@ package struct DefinitionsComparison: Hashable, Sendable {
             let exists = present[Definition.ID(.vhost, item.id.vhost)] != nil
             return exists && !broker.changesVhostDescriptions ? "cannot change this for an existing vhost" : nil
         case .policy where !broker.mirrorsQueues && broker.product == .rabbitMQ:
-            return item.fields.keys.contains { $0.hasPrefix("ha-") } ? "rejects queue mirroring policies" : nil
+            return item.fields.keys.contains { $0.hasPrefix("ha-") }
+                ? "rejects queue mirroring policies; strip the mirroring keys" : nil
         case .queue where broker.product == .warren:
             let type = item.fields["type"]?.stringValue ?? ""
             return broker.queueTypes.contains(QueueType(rawValue: type)) ? nil : "does not support \(type) queues"

@@ -16,6 +16,17 @@ package struct DefinitionsSource: Hashable, Sendable {
     /// Users that the broker has but does not export: those of Warren's option `--user`.
     var unexportedUsers: [String] = []
 
+    /// The same without the keys that mirror classic queues, which RabbitMQ 4 refuses. A policy with no other key is left out.
+    package var withoutMirroring: DefinitionsSource {
+        var source = self
+        source.definitions.policies = definitions.policies?.compactMap { policy in
+            var stripped = policy
+            stripped.definition = policy.definition.withoutMirroring
+            return stripped.definition.isEmpty ? nil : stripped
+        }
+        return source
+    }
+
     /// Reads the definitions of a broker or of one vhost, and adds what the broker's own export leaves out.
     package static func read(
         _ endpoint: any Inspecting, vhost: String? = nil

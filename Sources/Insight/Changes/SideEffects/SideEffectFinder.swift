@@ -198,6 +198,9 @@ struct SideEffectFinder {
         let before = PolicyIndex(policies, on: broker)
         let after = PolicyIndex(
             policies.filter { $0.id != id || $0.isOperator != isOperator } + [policy].compactMap { $0 }, on: broker)
+        let hadMirrors = policies.contains {
+            $0.id == id && $0.isOperator == isOperator && $0.definition["ha-mode"] != nil
+        }
         var limited: [(QueueID, QueueRules)] = []
         for queue in try topology.queues(in: id.vhost) {
             let (old, new) = (before.choice(for: queue), after.choice(for: queue))
@@ -206,6 +209,11 @@ struct SideEffectFinder {
                 isOperator || id != ObjectID(vhost: queue.vhost, name: replaced)
             {
                 warn(.policyReplaced(replaced), of: queue.name)
+            }
+            if old.definition["ha-mode"] != nil, new.definition["ha-mode"] == nil { warn(.mirrorsEnd, of: queue.name) }
+            // A policy with ha-mode does not apply to a quorum queue at all.
+            if hadMirrors, queue.type == .quorum, isOperator || new.policy === id.name {
+                warn(.appliesToQuorumQueues, of: queue.name)
             }
             let oldRules = QueueRules(type: queue.type, arguments: queue.arguments, policy: old.definition)
             let rules = QueueRules(type: queue.type, arguments: queue.arguments, policy: new.definition)

@@ -33,6 +33,8 @@ package struct SideEffects: Hashable, Sendable {
         case messagesExpire(milliseconds: Int)
         case queueExpires(milliseconds: Int)
         case retention
+        case mirrorsEnd
+        case appliesToQuorumQueues
         case policyReplaced(String)
     }
 

@@ -29,7 +29,7 @@ package struct Remedy: Sendable, Codable {
     package enum Action: String, Sendable, Codable {
         /// Closes the connections of the problem's ``Cause/clients``.
         case closeConnection
-        case browse, move, sendBack, purge, deleteQueue, bind, restartNode
+        case browse, move, sendBack, purge, deleteQueue, bind, convert, restartNode
     }
 
     /// Nil for something that must be done elsewhere, as in the application.
@@ -94,6 +94,7 @@ extension Problem {
         case partition
         case alarm
         case queueDown = "queue-down"
+        case unfinishedConversion = "unfinished-conversion"
         case shovelStopped = "shovel-stopped"
         case federationDown = "federation-down"
         case connectionLeak = "connection-leak"
@@ -132,6 +133,7 @@ extension Problem {
             case .partition: Partition.self
             case .alarm: ResourceAlarm.self
             case .queueDown: QueueDown.self
+            case .unfinishedConversion: UnfinishedConversion.self
             case .shovelStopped: ShovelStopped.self
             case .federationDown: FederationDown.self
             case .connectionLeak: ConnectionLeak.self

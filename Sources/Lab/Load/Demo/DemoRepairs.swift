@@ -1,9 +1,18 @@
 internal import Synchronization
 
-/// The queues whose ``DemoFlow/Trouble`` the user has repaired.
+/// The queues whose ``DemoFlow/Trouble`` the user has repaired, and the queue that is being converted.
 final class DemoRepairs: Sendable {
     private let began = ContinuousClock.now
     private let queues = Mutex<Set<String>>([])
+
+    private let conversion = Mutex<(queue: String, began: ContinuousClock.Instant)?>(nil)
+
+    func converting(_ queue: String?) { conversion.withLock { $0 = queue.map { ($0, .now) } } }
+
+    /// Whether the conversion of a flow's queue began at least so long ago.
+    func isConverting(_ flow: DemoFlow, for time: Duration) -> Bool {
+        conversion.withLock { $0.map { $0.queue == flow.queue && .now - $0.began >= time } ?? false }
+    }
 
     func repair(_ flow: DemoFlow) { _ = queues.withLock { $0.insert(flow.queue) } }
 

@@ -12,18 +12,28 @@ struct DemoTopology: Sendable {
     /// not if an object exists with other settings. Returns the broker's words for each such object.
     @discardableResult
     func declareAll() async -> [String] {
-        let conflicts = Mutex<[String]>([])
+        var conflicts: [String] = []
         for flow in DemoFlow.all {
-            await DemoLine(uris: uris, service: DemoService("shop-setup", node: flow.home), group: group).once {
-                channel in
-                do {
-                    try await declare(flow, on: channel)
-                } catch ClientError.refused(ReplyCode.preconditionFailed.rawValue, let text) {
-                    conflicts.withLock { $0.append(text) }
-                }
+            // The user may have converted the queue in an earlier run.
+            var converted = flow
+            converted.kind = .quorum
+            if let text = await conflict(declaring: flow), await conflict(declaring: converted) != nil {
+                conflicts.append(text)
             }
         }
-        return conflicts.withLock { $0 }
+        return conflicts
+    }
+
+    private func conflict(declaring flow: DemoFlow) async -> String? {
+        let conflict = Mutex<String?>(nil)
+        await DemoLine(uris: uris, service: DemoService("shop-setup", node: flow.home), group: group).once { channel in
+            do {
+                try await declare(flow, on: channel)
+            } catch ClientError.refused(ReplyCode.preconditionFailed.rawValue, let text) {
+                conflict.withLock { $0 = text }
+            }
+        }
+        return conflict.withLock { $0 }
     }
 
     /// Declares the exchanges and a flow's queue with its bindings; on a channel of any node.

@@ -54,6 +54,13 @@ package struct DemoWorkload: Sendable {
         }
     }
 
+    /// The user converts a queue to a quorum queue. Its clients stop until that has ended.
+    package func converting(_ queue: QueueID, isRunning: Bool) {
+        guard queue.vhost == "/", let flow = DemoFlow.all.first(where: { $0.queue == queue.name }) else { return }
+        repairs.repair(flow)
+        repairs.converting(isRunning ? flow.queue : nil)
+    }
+
     /// While the timeline of the confirms is on the screen, the publishers send every 10 ms instead of every 100 ms. Their
     /// rate stays the same.
     package func timeline(isShown: Bool) { beat.set(isWatched: isShown) }
@@ -100,7 +107,12 @@ package struct DemoWorkload: Sendable {
             for flow in DemoFlow.all {
                 for service in flow.consumers {
                     let consumer = DemoConsumer(flow: flow, ledger: ledger, repairs: repairs, topology: topology)
-                    tasks.addTask { await line(service, topology.group).keep(consumer.run) }
+                    // Consumers stop after the publishers, so that a full queue gets some room.
+                    tasks.addTask {
+                        await serve(flow, stoppingAfter: .seconds(1)) {
+                            await line(service, topology.group).keep(consumer.run)
+                        }
+                    }
                 }
             }
             tasks.addTask {
@@ -117,10 +129,31 @@ package struct DemoWorkload: Sendable {
             for flow in DemoFlow.all {
                 for (number, service) in flow.publishers.enumerated() {
                     let publisher = DemoPublisher(flow: flow, publisher: number, rate: rate, ledger: ledger, beat: beat)
-                    tasks.addTask { await line(service, group).keep(publisher.run) }
+                    tasks.addTask {
+                        await serve(flow, stoppingAfter: .zero) { await line(service, group).keep(publisher.run) }
+                    }
                 }
             }
             tasks.addTask { await line(DemoFlow.unheard.service, group).keep(publishUnheard) }
+        }
+    }
+
+    /// Runs a client of a flow, except while its queue is being converted.
+    private func serve(_ flow: DemoFlow, stoppingAfter delay: Duration, _ client: @escaping @Sendable () async -> Void)
+        async
+    {
+        func wait(whileConverting: Bool) async {
+            while !Task.isCancelled, repairs.isConverting(flow, for: delay) == whileConverting {
+                try? await Task.sleep(for: Self.lookInterval)
+            }
+        }
+        while !Task.isCancelled {
+            await withTaskGroup(of: Void.self) { tasks in
+                tasks.addTask(operation: client)
+                await wait(whileConverting: false)
+                tasks.cancelAll()
+            }
+            await wait(whileConverting: true)
         }
     }
 

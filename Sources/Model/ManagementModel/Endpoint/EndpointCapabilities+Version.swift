@@ -24,9 +24,6 @@ extension EndpointCapabilities {
     /// Whether the sessions and links of AMQP 1.0 clients can be listed: RabbitMQ since 4.1.
     package var listsSessions: Bool { product == .rabbitMQ && isAtLeast(4, 1) }
 
-    /// Whether the broker lists its deprecated features: RabbitMQ since 3.13.
-    package var listsDeprecatedFeatures: Bool { product == .rabbitMQ && isAtLeast(3, 13) }
-
     /// Whether it can have shovels and federation links. RabbitMQ needs plugins for them.
     package var forwardsMessages: Bool { product == .rabbitMQ || product == .lavinMQ }
 

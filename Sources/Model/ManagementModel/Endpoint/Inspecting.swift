@@ -113,6 +113,20 @@ extension Inspecting {
         }
     }
 
+    /// Checks a classic queue before its deletion: the broker's own `if-empty` counts only ready messages. Without statistics, the
+    /// total of a classic queue is exact.
+    /// - Throws: ``EndpointError/notBegun(_:reason:)`` if it has ready or unacknowledged messages.
+    package func requireNoMessages(in id: QueueID) async throws(EndpointError) {
+        let queue = try await listedQueue(id, withStatistics: false)
+        guard queue.messages != 0 else { return }
+        guard let ready = queue.messagesReady, let unacked = queue.messagesUnacknowledged else {
+            throw .notBegun("the deletion", reason: "the broker does not report whether the queue is empty")
+        }
+        throw .notBegun(
+            "the deletion",
+            reason: "the queue is not empty: \(ready.grouped) ready and \(unacked.grouped) unacknowledged")
+    }
+
     /// Every connection to a vhost, or all that the user may see.
     package func everyConnection(vhost: String?) async throws(EndpointError) -> [ConnectionInfo] {
         try await everyPage(in: vhost, connections)

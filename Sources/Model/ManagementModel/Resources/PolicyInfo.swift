@@ -48,3 +48,20 @@ package struct PolicyInfo: Hashable, Sendable, Codable {
         definition = container.table(.definition)
     }
 }
+
+extension PolicyInfo {
+    /// The pattern that matches this name and no other.
+    package static func pattern(only name: String) -> String {
+        var pattern = String.UnicodeScalarView()
+        for scalar in name.unicodeScalars {
+            if #"\^$.|?*+()[]{}"#.unicodeScalars.contains(scalar) { pattern.append("\\") }
+            pattern.append(scalar)
+        }
+        return "^\(String(pattern))$"
+    }
+}
+
+extension [String: JSONValue] {
+    /// The settings of a policy without those that mirror classic queues.
+    package var withoutMirroring: Self { filter { !$0.key.hasPrefix("ha-") } }
+}

@@ -69,15 +69,17 @@ extension Mutation {
 
     /// Compares the broker with what `read` finds. `name` must hold no password.
     static func compare(
-        with name: String, vhost: String?, takesPasswords: Bool,
+        with name: String, vhost: String?, takesPasswords: Bool, stripsMirroring: Bool = false,
         read: @escaping @Sendable (BrokerServices) async throws(EndpointError) -> DefinitionsSource
     ) -> Mutation {
         Mutation(
             words: Words(verb: "compare with", inProgress: "Comparing with", noun: "definitions", title: name),
             target: ObjectID(vhost: vhost ?? "", name: name),
             perform: { context throws(EndpointError) in
+                let source = try await read(context)
                 let request = DefinitionsComparison.Request(
-                    source: try await read(context), vhost: vhost, takesPasswords: takesPasswords)
+                    source: stripsMirroring ? source.withoutMirroring : source, vhost: vhost,
+                    takesPasswords: takesPasswords)
                 return .compared(try await request.compare(with: context.endpoint))
             },
             onlyReads: true,
@@ -168,11 +170,17 @@ extension Form {
 
     fileprivate static func compareWithFile(_ state: any PanelContext) -> Form {
         let file = Field.suggestion(.file, "definitions.json").hint("JSON, as RabbitMQ, LavinMQ or Warren exports it")
-        return Form("Compare with a file", verb: "Compare", fields: [file, scope(state), passwords], at: state.now) {
+        return Form(
+            "Compare with a file", verb: "Compare", fields: [file, scope(state), passwords, stripMirroring],
+            at: state.now
+        ) {
             fields throws(Problem) in
             let path = fields[.file].text
             if path.isEmpty { throw Problem(.file, "a file is required") }
-            return .compare(with: path, vhost: fields[.vhost].filled, takesPasswords: fields[.passwords].isOn) {
+            return .compare(
+                with: path, vhost: fields[.vhost].filled, takesPasswords: fields[.passwords].isOn,
+                stripsMirroring: fields[.stripMirroring].isOn
+            ) {
                 _ throws(EndpointError) in try .read(file: path)
             }
         }
@@ -187,7 +195,7 @@ extension Form {
                 )
                 .hint("the name of a context, or a URL such as https://mq.example:15671"),
                 .text(.user).hint("only for a URL; empty for guest"), .secret(.password).hint("only for a URL"),
-                scope(state), passwords,
+                scope(state), passwords, stripMirroring,
             ], at: state.now
         ) { fields throws(Problem) in
             let other = OtherBroker(
@@ -199,7 +207,8 @@ extension Form {
             if !other.isURL, other.user ?? other.password != nil { throw Problem(.user, "a context has its own login") }
             if other.user != nil, other.password == nil { throw Problem(.password, "the user's password is required") }
             return .compare(
-                with: other.name.hidingPasswords, vhost: fields[.vhost].filled, takesPasswords: fields[.passwords].isOn
+                with: other.name.hidingPasswords, vhost: fields[.vhost].filled, takesPasswords: fields[.passwords].isOn,
+                stripsMirroring: fields[.stripMirroring].isOn
             ) {
                 context throws(EndpointError) in
                 guard let read = context.otherBrokers else {
@@ -216,6 +225,8 @@ extension Form {
 
     private static let passwords = Field.flag(.passwords, false)
         .hint("whether existing users get the source's passwords")
+    private static let stripMirroring = Field.flag(.stripMirroring, false).hint(
+        "drop ha-* keys; the rest then applies to quorum queues too")
 }
 
 extension Form.Field {

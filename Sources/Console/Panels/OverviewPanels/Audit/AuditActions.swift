@@ -32,18 +32,24 @@ extension PanelContext {
 }
 
 extension Mutation {
-    /// Makes the changes that close the path of a finding, in their order.
+    /// Makes the changes that close the path of a finding.
     static func fix(_ finding: Finding) -> Mutation {
-        let changes = finding.changes
+        var mutation = fix(finding.rule.rawValue, of: finding.subject.title, finding.subject.id, by: finding.changes)
+        mutation.removes = AuditResults.Item(content: .finding(finding)).ref
+        return mutation
+    }
+
+    /// Makes the changes that a rule asks for, in their order.
+    static func fix(_ rule: String, of title: String, _ target: ObjectID, by changes: [Change]) -> Mutation {
         @Sendable func check(_ endpoint: any Inspecting) async throws(EndpointError) {
             for change in changes { try await change.checkCurrent(at: endpoint) }
         }
         return Mutation(
             words: Words(
-                verb: "fix", inProgress: "Fixing", noun: finding.rule.rawValue,
-                title: finding.subject.title),
-            target: finding.subject.id,
-            logged: ["rule": .string(finding.rule.rawValue), "changes": .array(changes.map { .string($0.sentence) })],
+                verb: "fix", inProgress: "Fixing", noun: rule,
+                title: title),
+            target: target,
+            logged: ["rule": .string(rule), "changes": .array(changes.map { .string($0.sentence) })],
             readBlastRadius: { endpoint throws(EndpointError) in
                 try await check(endpoint)
                 return BlastRadius { _ in changes.map(\.sentence) }
@@ -52,7 +58,6 @@ extension Mutation {
                 try await check(context.endpoint)
                 for change in changes { try await change.send(to: context.endpoint) }
                 return .accepted
-            },
-            removes: AuditResults.Item(content: .finding(finding)).ref)
+            })
     }
 }

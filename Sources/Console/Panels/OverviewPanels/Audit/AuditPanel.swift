@@ -92,7 +92,7 @@ private let auditColumns: [Column<AuditResults.Item>] = [
 ]
 
 extension Severity {
-    fileprivate var role: ThemeRole { self == .critical ? .critical : self == .warning ? .warning : .text }
+    var role: ThemeRole { self == .critical ? .critical : self == .warning ? .warning : .text }
 }
 
 extension Grade {

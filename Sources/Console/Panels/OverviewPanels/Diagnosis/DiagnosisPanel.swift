@@ -6,7 +6,7 @@ package struct DiagnosisPanel: ListPanel {
     package static let actions = PanelActions(both: [.mute] + remedies)
 
     private static let remedies: [Action] = [
-        .closeConnection, .browse, .move, .purgeQueue, .deleteQueue, .bind, .restartNode,
+        .closeConnection, .browse, .move, .purgeQueue, .deleteQueue, .bind, .convert, .restartNode,
     ]
 
     package static let listing = Listing(
@@ -123,6 +123,7 @@ extension Remedy.Action {
         case .purge: .purgeQueue
         case .deleteQueue: .deleteQueue
         case .bind: .bind
+        case .convert: .convert
         case .restartNode: .restartNode
         }
     }

@@ -2,7 +2,7 @@ package import WarrenMessagesModel
 
 /// A move of messages that runs in the background.
 package struct MoveUnderWay: Hashable, Sendable {
-    package let order: MoveOrder
+    package var order: MoveOrder
     let startedAt: Duration
     /// Its progress.
     package var tally = MoveTally()

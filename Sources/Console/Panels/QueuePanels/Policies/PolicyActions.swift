@@ -56,7 +56,7 @@ extension PanelContext {
 
 extension Mutation {
     /// Sets a policy or an operator policy.
-    static func setPolicy(_ policy: PolicyInfo) -> Mutation {
+    package static func setPolicy(_ policy: PolicyInfo) -> Mutation {
         Mutation(
             words: Words(verb: "set", inProgress: "Setting", noun: policy.ref.noun, title: policy.title),
             target: policy.id,
@@ -76,7 +76,7 @@ extension Mutation {
             }, evidence: .policy(policy), creates: policy.ref)
     }
 
-    static func clearPolicy(_ id: ObjectID) -> Mutation {
+    package static func clearPolicy(_ id: ObjectID) -> Mutation {
         Mutation(
             words: Words(verb: "clear", inProgress: "Clearing", noun: "policy", title: id.name),
             target: id,
@@ -90,7 +90,7 @@ extension Mutation {
             evidence: .targetIsGone, removes: .policy(id))
     }
 
-    static func clearOperatorPolicy(_ id: ObjectID) -> Mutation {
+    package static func clearOperatorPolicy(_ id: ObjectID) -> Mutation {
         var mutation = clear(
             "operator policy", Setting.ID(.operatorPolicy, vhost: id.vhost, name: id.name)
         ) { endpoint throws(EndpointError) in

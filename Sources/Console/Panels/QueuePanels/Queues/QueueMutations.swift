@@ -66,18 +66,6 @@ extension Mutation {
     }
 }
 
-extension Inspecting {
-    /// The broker's own `if-empty` counts only ready messages. Without statistics, the total of a classic queue is exact.
-    fileprivate func requireNoMessages(in id: QueueID) async throws(EndpointError) {
-        let queue = try await listedQueue(id, withStatistics: false)
-        guard queue.messages != 0 else { return }
-        let counts = both(queue.messagesReady, queue.messagesUnacknowledged).map {
-            "the queue is not empty: \($0.grouped) ready and \($1.grouped) unacknowledged"
-        }
-        throw .notBegun("the deletion", reason: counts ?? "the broker does not report whether the queue is empty")
-    }
-}
-
 extension BlastRadius {
     static func purging(_ queue: QueueInfo) -> BlastRadius {
         BlastRadius(lostMessages: queue.messagesReady.map { $0 &+ queue.heldBack }) { age in

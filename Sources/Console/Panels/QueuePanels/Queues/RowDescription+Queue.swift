@@ -1,5 +1,5 @@
 extension RowDescription {
-    static let mirrorsAdvice = "Mirrored classic queues are deprecated: use a quorum queue."
+    static let mirrorsAdvice = "RabbitMQ 4 has no mirrored queues. :convert makes it a quorum queue."
 
     /// The explanation of a queue: its problems, or else what it is for, or else its figures. `replicas` are its members.
     init(_ row: QueueRow, replicas: [ReplicaStatus] = []) {

@@ -1,5 +1,4 @@
 package import WarrenBasics
-import WarrenManagementModel
 
 extension Figures {
     /// The first few names; the others are counted.

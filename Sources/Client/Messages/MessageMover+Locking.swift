@@ -1,0 +1,61 @@
+internal import NIOCore
+internal import NIOPosix
+internal import WarrenAMQP
+internal import WarrenAMQPClient
+package import WarrenManagementModel
+package import WarrenMessagesModel
+
+extension MessageMover: QueueLocking {
+    /// How long the broker may take to notice that the last holder of a lock has ended.
+    private static let lockPatience: Duration = .seconds(5)
+
+    package func lock(_ id: QueueID, at endpoint: any Inspecting) async throws(EndpointError) -> any QueueLock {
+        var connection: ClientConnection?
+        do {
+            let end = try await Self.connect(
+                to: Destination(self, at: endpoint, vhost: id.vhost), on: MultiThreadedEventLoopGroup.singleton.next())
+            connection = end.connection
+            return ConnectionLock(
+                connection: end.connection, channel: try await Self.declareExclusive(id.name, on: end.connection))
+        } catch {
+            await connection?.close()
+            throw ConnectionLock.failure(error)
+        }
+    }
+
+    private static func declareExclusive(_ name: String, on connection: ClientConnection) async throws -> ClientChannel
+    {
+        let deadline = ContinuousClock.now + lockPatience
+        while .now < deadline {
+            let channel = try await connection.openChannel()
+            do {
+                try await channel.call(QueueDeclare(queue: name, exclusive: true))
+                return channel
+            } catch {
+                guard case .refused(ReplyCode.resourceLocked.rawValue, _) = error else { throw error }
+            }
+            try await Task.sleep(for: .milliseconds(250))
+        }
+        throw EndpointError.notBegun("the conversion", reason: "another process is converting this queue")
+    }
+}
+
+private struct ConnectionLock: QueueLock {
+    let connection: ClientConnection
+    let channel: ClientChannel
+
+    static func failure(_ error: any Error) -> EndpointError {
+        error is CancellationError
+            ? .cancelled : EndpointError(ending: "the conversion", error) ?? .unreachable("AMQP", reason: "\(error)")
+    }
+
+    func count(_ queue: String) async throws(EndpointError) -> (ready: Int, consumers: Int) {
+        do {
+            return try await channel.count(queue)
+        } catch {
+            throw Self.failure(error)
+        }
+    }
+
+    func release() async { await connection.close() }
+}

@@ -1,0 +1,128 @@
+import WarrenAudit
+import WarrenChanges
+
+extension Action {
+    static let fixForUpgrade = Action(
+        name: "upgrade-fix", defaultKeys: ["f"], label: "fix",
+        description: "enable the flag, convert the queue or change the policy",
+        group: .change, isDangerous: true, needsSelection: true, needs: [.fixByKey], footerRank: 2,
+        run: { state in state.act(on: state.upgradeRow(state.list.target)?.item.flatMap(state.fix)) { [.confirm($0)] } }
+    )
+
+    static let upgradeTarget = Action(
+        name: "upgrade-to", defaultKeys: ["t"], label: "target", description: "check the upgrade to another release",
+        group: .view,
+        needs: [
+            Precondition {
+                $0.monitor[UpgradePanel.list].value?.count ?? 0 > 1 ? nil : "there is no other release to upgrade to"
+            }
+        ],
+        footerRank: 3, run: { _ in [UpgradePanel.change { $0.turns += 1 }, .reset(.upgrade)] })
+}
+
+extension Precondition {
+    fileprivate static let fixByKey = Precondition { state in
+        guard let row = state.upgradeRow(state.list.target) else { return nil }
+        switch row.item?.fix {
+        case nil:
+            return "the console cannot fix this"
+                + (row.item.map {
+                    ". \($0.rule == .mirroringPolicy ? $0.detail.capitalizedFirst : $0.rule.words.remedy)"
+                } ?? "")
+        case .enableFlag: return Precondition.tag(.administrator).refusal(state)
+        case .convert: return nil
+        case .replacePolicy(let policy):
+            return Precondition.tag(policy.isOperator ? .administrator : .policymaker).refusal(state)
+        case .changes(let changes): return changes.lazy.compactMap { Precondition.tag($0.tag).refusal(state) }.first
+        }
+    }
+}
+
+extension PanelContext {
+    fileprivate func fix(_ item: UpgradeChecklist.Item) -> Mutation? {
+        var mutation: Mutation
+        switch item.fix {
+        case nil: return nil
+        case .enableFlag: mutation = .enableFlag(item.id.name)
+        case .convert: mutation = conversion(of: item.id)
+        case .replacePolicy(let policy): mutation = .stripMirroring(leaving: policy)
+        case .changes(let changes):
+            mutation = .fix(item.rule.rawValue, of: "queue \(item.id.name)", item.id, by: changes)
+        }
+        mutation.removes = UpgradeRow.ref(of: item)
+        return mutation
+    }
+}
+
+extension Mutation {
+    /// Sets what is left of a policy without its mirroring keys, unless the policy has changed since the checklist was read.
+    fileprivate static func stripMirroring(leaving rest: PolicyInfo) -> Mutation {
+        var mutation: Mutation =
+            !rest.definition.isEmpty
+            ? .setPolicy(rest) : rest.isOperator ? .clearOperatorPolicy(rest.id) : .clearPolicy(rest.id)
+        (mutation.asksOnSideEffects, mutation.creates) = (false, nil)
+        mutation.perform = { [perform = mutation.perform] context throws(EndpointError) in
+            var current = try await context.endpoint.allPolicies(vhost: rest.vhost).first {
+                $0.id == rest.id && $0.isOperator == rest.isOperator
+            }
+            let settings = current?.definition.withoutMirroring ?? [:]
+            current?.definition = settings
+            guard current == rest else {
+                throw .notBegun("the change", reason: "the policy has changed since the checklist was read")
+            }
+            return try await perform(context)
+        }
+        return mutation
+    }
+}
+
+extension Mutation {
+    static func enableFlag(_ name: String) -> Mutation {
+        Mutation(
+            words: Words(verb: "enable", inProgress: "Enabling", noun: "feature flag", title: name),
+            target: ObjectID(vhost: "", name: name),
+            readBlastRadius: { endpoint throws(EndpointError) in
+                guard
+                    let flag = try await (endpoint as? any FeatureInspecting)?.featureFlags().first(where: {
+                        $0.name == name
+                    })
+                else {
+                    throw .notFound("feature flag '\(name)'")
+                }
+                if let reason = flag.enableRefusal { throw .notBegun("enabling", reason: reason) }
+                // Not every flag that breaks a mixed cluster is marked as unavailable in it (RabbitMQ 4.2.5 beside 4.3.6).
+                let nodes = try await endpoint.nodes()
+                let releases = Set(nodes.compactMap(\.version)).sorted()
+                guard releases.count < 2 else {
+                    throw .notBegun(
+                        "enabling",
+                        reason: "the nodes run \(releases.joined(separator: " and ")); finish the upgrade first")
+                }
+                if let away = nodes.first(where: { $0.running == false }) {
+                    throw .notBegun("enabling", reason: "\(away.name) is not running, so its release is unknown")
+                }
+                // The rules are RabbitMQ's (https://www.rabbitmq.com/docs/feature-flags).
+                return BlastRadius { _ in
+                    [
+                        "This cannot be undone. Afterwards no node can run a version without this flag.",
+                        "It is enabled on all nodes, with the flags that it depends on. Clients may wait while data is migrated.",
+                    ]
+                }
+            },
+            perform: { context throws(EndpointError) in
+                try await context.endpoint(as: (any FeatureInspecting).self).enableFeatureFlag(name)
+                return .accepted
+            })
+    }
+}
+
+extension FeatureFlag {
+    fileprivate var enableRefusal: String? {
+        switch state {
+        case "disabled": isExperimental ? "\(name) is experimental" : nil
+        case "enabled": "\(name) is already enabled"
+        case "state_changing": "\(name) is being enabled"
+        default: "not all nodes have \(name); upgrade them first"
+        }
+    }
+}

@@ -1,0 +1,205 @@
+import WarrenAudit
+
+/// What must be done before an upgrade of RabbitMQ, in the order in which to do it.
+package struct UpgradePanel: ListPanel {
+    package static let title = PanelTitle(tab: "Upgrade", summary: "what to fix before an upgrade of RabbitMQ")
+    package static let needs: [Precondition] = [.feature { $0.obstacleToUpgradeChecklist }]
+    package static let polls: Set<Resource> = [.list(list)]
+    package static let isPerVhost = false
+    package static let actions = PanelActions(both: [.fixForUpgrade], list: [.upgradeTarget])
+
+    /// A checklist for each possible target. It reads every queue and binding, which takes RabbitMQ seconds for 10,000.
+    static let list = PolledList<[UpgradeResults]>(
+        "upgrade checklist", minInterval: .seconds(30), rowCount: { $0.first?.page.itemCount ?? 0 },
+        fetch: { endpoint, _ throws(EndpointError) in
+            let snapshot = try await UpgradeSnapshot.read(endpoint)
+            return try snapshot.goals.map { goal throws(EndpointError) in
+                UpgradeResults(try UpgradeChecklist(snapshot, goal: goal))
+            }
+        })
+
+    package static let listing = Listing(
+        columns, firstOrder: ListOrder(key: 1),
+        items: { state in state.monitor[list].map { state[Self.self].chosen(of: $0).page } }, ref: { $0.ref },
+        unlisted: { _ in nil },
+        rows: { rows, _ in rows.map { Row($0.ref, $0, words: $0.words, role: $0.role, isUrgent: $0.role == .critical) }
+        })
+
+    /// How often the user has asked for the next target.
+    var turns = 0
+
+    package init() {}
+
+    /// There is always at least one checklist.
+    fileprivate func chosen(of all: [UpgradeResults]) -> UpgradeResults { all[turns % all.count] }
+
+    package static func write(_ state: any PanelContext, to document: inout SnapshotDocument) {
+        document.add("upgrade", state.upgradeResults?.checklist.json)
+    }
+
+    package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
+        guard let row = state.upgradeRow(ref) else { return nil }
+        var detail = ObjectDetail()
+        detail.needsWholeWidth = true
+        guard let item = row.item else {
+            detail.add(paragraph: row.words)
+            return detail
+        }
+        let words = item.rule.words
+        detail.add(paragraph: "\(item.rule.impact.rawValue.capitalizedFirst). \(words.effect)", row.role)
+        detail.lines.append(.row(item.words, .text, item.object.map { .init(opens: $0) }))
+        if item.kind != .connection {
+            detail.lines += item.clients.map {
+                .row("consumed by \($0.words)", .text, .init(opens: .connection($0.connection)))
+            }
+        }
+        detail.head("WHAT TO DO")
+        detail.add(paragraph: words.remedy)
+        if item.fix != nil {
+            detail.add(paragraph: "\(state.keyName(of: .fixForUpgrade)) makes the change, after a confirmation.", .dim)
+        }
+        detail.add(paragraph: "See \(words.source)", .dim)
+        return detail
+    }
+
+    /// The list, with the step and the verdict in its border.
+    package static func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
+        ObjectListView.draw(state, &canvas)
+        guard state.list.opened == nil, let checklist = state.upgradeResults?.checklist else { return }
+        let role =
+            checklist.severity.flatMap { $0 > .note ? $0.role : nil } ?? (checklist.gaps.isEmpty ? .good : .warning)
+        let step = checklist.steps.first.map { "to \($0): " } ?? ""
+        canvas.putInCorner(
+            ["\(checklist.title), \(checklist.verdict)", step + checklist.verdict, checklist.verdict], role,
+            of: state.listLayout.box)
+    }
+
+    private static let columns: [Column<UpgradeRow>] = [
+        .name("OBJECT", 26, "the flag, client, queue or policy to deal with", \.title).keptWhole,
+        .count("STEP", 4, 0, "the order in which to fix things", \.place).written { $0.step.map(String.init) ?? "" },
+        .text("IF IGNORED", 26, 0, "what happens in the upgrade", \.impact).styled(\.role),
+        .text("RULE", 20, 2, "the kind of problem") { $0.item?.rule.rawValue ?? "" }.field(
+            "rule", "the rule that found it"),
+        .text("FIX", 3, 1, "yes: the console can make the change now") { $0.item?.fix == nil ? "" : "yes" }.styled(
+            .key),
+        .text("VHOST", 8, 3, "the vhost it is in") { $0.item?.id.vhost ?? "" }.field("vhost", "its vhost").from(100),
+        .text("DETAILS", 36, 4, "what is particular to it", \.details).from(120).wider((160, 70))
+            .drawn { TextWidth.cutEnd($0.details, $1) }.styled(.dim),
+    ]
+}
+
+/// A checklist, and the rows that the panel lists of it.
+struct UpgradeResults: Sendable {
+    let checklist: UpgradeChecklist
+    let page: Page<UpgradeRow>
+
+    init(_ checklist: UpgradeChecklist) {
+        self.checklist = checklist
+        var rows: [UpgradeRow] = []
+        func add(_ texts: [String], _ kind: UpgradeRow.Remark) {
+            for text in texts { rows.append(UpgradeRow(content: .remark(kind, text), place: rows.count)) }
+        }
+        add(checklist.path.map { [$0] } ?? [], .path)
+        for (number, rule) in checklist.rules.enumerated() {
+            for item in checklist.items.lazy.filter({ $0.rule == rule }).prefix(AuditResults.maxOfAKind) {
+                rows.append(UpgradeRow(content: .item(item), place: rows.count, step: number + 1))
+            }
+        }
+        let leftOut = checklist.items.count - rows.count { $0.item != nil }
+        add(checklist.gaps, .gap)
+        add(checklist.unseen, .unseen)
+        page = Page(
+            items: rows, page: 1, pageSize: rows.count, filteredCount: rows.count + leftOut,
+            totalCount: rows.count + leftOut)
+    }
+}
+
+/// A row of the upgrade panel.
+struct UpgradeRow: Sendable, Encodable {
+    enum Remark: String, Sendable {
+        case path = ""
+        case gap = "unknown: not checked"
+        case unseen = "unknown: check by hand"
+    }
+
+    enum Content: Sendable {
+        case item(UpgradeChecklist.Item)
+        case remark(Remark, String)
+    }
+
+    let content: Content
+    /// Its place in the checklist, and the number of its rule there.
+    let place: Int
+    var step: Int?
+
+    var item: UpgradeChecklist.Item? { if case .item(let item) = content { item } else { nil } }
+
+    static func ref(of item: UpgradeChecklist.Item) -> ObjectRef {
+        ObjectRef(.upgrade, item.id, noun: "\(item.rule.rawValue): \(item.kind.rawValue)")
+    }
+
+    var ref: ObjectRef {
+        item.map(Self.ref) ?? ObjectRef(.upgrade, ObjectID(vhost: "", name: "\(place + 1)"), noun: "remark")
+    }
+
+    fileprivate var title: String {
+        switch content {
+        case .item(let item):
+            item.kind == .connection
+                ? "client \(item.clients[0].name ?? item.id.name)" : "\(item.kind.rawValue) \(item.id.name)"
+        case .remark(_, let text): TextWidth.cutEnd(text, 40)
+        }
+    }
+
+    fileprivate var impact: String {
+        switch content {
+        case .item(let item): item.rule.impact.rawValue
+        case .remark(let kind, _): kind.rawValue
+        }
+    }
+
+    fileprivate var role: ThemeRole {
+        if case .remark(.gap, _) = content { .warning } else { item?.rule.impact.severity.role ?? .dim }
+    }
+
+    fileprivate var details: String {
+        guard let item else { return words }
+        let clients = item.clients.map {
+            "\(item.kind == .connection ? "" : ($0.name ?? "a client") + ", ")\($0.user ?? "?") on \($0.host ?? "?")"
+        }
+        return (item.detail.isEmpty ? clients : [item.detail] + clients).joined(separator: "; ")
+    }
+
+    fileprivate var words: String {
+        switch content {
+        case .item(let item): "\(item.rule.words.effect) \(item.rule.words.remedy)"
+        case .remark(_, let text): text
+        }
+    }
+
+    func encode(to encoder: any Encoder) throws {
+        try (item?.json(at: "ADDRESS") ?? .string(words)).encode(to: encoder)
+    }
+}
+
+extension UpgradeChecklist.Item {
+    /// The object in its own panel; nil for a flag.
+    fileprivate var object: ObjectRef? {
+        switch kind {
+        case .flag: nil
+        case .node: .node(id.name)
+        case .connection: .connection(id.name)
+        case .queue: .queue(id)
+        case .policy: .policy(id)
+        case .operatorPolicy: .operatorPolicy(id)
+        }
+    }
+}
+
+extension PanelContext {
+    fileprivate var upgradeResults: UpgradeResults? {
+        monitor[UpgradePanel.list].value.map(self[UpgradePanel.self].chosen)
+    }
+
+    func upgradeRow(_ ref: ObjectRef?) -> UpgradeRow? { upgradeResults?.page.items.first { $0.ref == ref } }
+}

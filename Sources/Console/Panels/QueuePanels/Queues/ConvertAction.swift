@@ -1,0 +1,104 @@
+import WarrenChanges
+package import WarrenMessagesModel
+
+extension Action {
+    package static let convert = Action(
+        name: "convert", defaultKeys: ["Q"], label: "convert",
+        description: "convert a classic queue to a quorum queue, with its messages",
+        group: .change, isDangerous: true, needsSelection: true,
+        needs: [.quorumQueues, QueueCheck.convertible.need, QueueCheck.reachable.need, .noRunningMove], naming: .target,
+        run: { state in
+            guard state.actsOnMarks else {
+                return state.act(on: state.targetQueue) { [.confirm(state.conversion(of: $0))] }
+            }
+            return [.confirmAll(state.conversions)]
+        })
+}
+
+extension Precondition {
+    fileprivate static let quorumQueues = Precondition.feature { broker in
+        broker.queueTypes.contains(.quorum) ? nil : "\(broker.productTitle) has no quorum queues"
+    }
+}
+
+extension QueueCheck {
+    /// An interrupted conversion is continued from its temporary queue, or from the classic one.
+    fileprivate static let convertible = QueueCheck { queue, _ in
+        ConversionNames.isTemporary(queue.id) ? nil : queue.obstacleToConversion
+    }
+}
+
+extension PanelContext {
+    /// Converts a queue in the background, or continues its conversion.
+    package func conversion(of id: QueueID) -> Mutation {
+        .convert(Conversion.order(for: id, safetyCopies: copiesDirectory))
+    }
+
+    /// The question before converting the marked queues. Those that cannot be converted are left out.
+    fileprivate var conversions: BulkDialog {
+        let marked = markedRows.compactMap(\.queue)
+        let leftOut = marked.compactMap { queue in
+            QueueCheck.convertible.refusal(queue, self).map { "\(queue.name) (\($0))" }
+        }
+        let ids = Set(
+            marked.filter { QueueCheck.convertible.refusal($0, self) == nil }.map { ConversionNames($0.id).queue }
+        ).sorted()
+        let variant = BulkDialog.Variant(
+            mutations: ids.map(conversion),
+            read: { endpoint throws(EndpointError) in
+                let sentences = ConversionPlan.lines(of: try await ConversionPlan.read(ids, at: endpoint), for: ids)
+                return BlastRadius(warnings: sentences) { _ in [] }
+            },
+            words: { _ in
+                [
+                    "Converts them to quorum queues, one after another. Each keeps its name, its bindings and its messages."
+                ]
+                    + (leftOut.isEmpty ? [] : ["Left out: \(Figures.some(leftOut))."])
+            })
+        return BulkDialog("Convert \(ids.count.counting("queue"))?", button: "Convert", variant, at: now)
+    }
+}
+
+extension ConversionPlan {
+    /// The sentences of several plans. One that all of them have comes once; the others begin with the name of their queue.
+    fileprivate static func lines(of plans: [Result<ConversionPlan, EndpointError>], for ids: [QueueID]) -> [String] {
+        let all = plans.map { plan in
+            switch plan {
+            case .success(let plan): Array(plan.lines.dropFirst())
+            case .failure(let error): ["It cannot be converted: \(error.reason)."]
+            }
+        }
+        let shared = (all.first ?? []).filter { line in all.allSatisfy { $0.contains(line) } }
+        return shared
+            + zip(ids, all).flatMap { id, lines in lines.filter { !shared.contains($0) }.map { "\(id.name): \($0)" } }
+    }
+}
+
+extension Mutation {
+    /// Carries out a ``Conversion/order(for:safetyCopies:)``. It counts as a move, and shows its progress as one.
+    package static func convert(_ order: MoveOrder) -> Mutation {
+        let move = Mutation.move(order)
+        return Mutation(
+            words: Words(verb: "convert", inProgress: "Converting", noun: "queue", title: order.from.name),
+            target: order.from, kind: .conversion,
+            readBlastRadius: { endpoint throws(EndpointError) in
+                let plan = try await ConversionPlan.read([order.from], at: endpoint)[0].get()
+                return BlastRadius(warnings: plan.warnings) { _ in plan.details }
+            },
+            refusal: move.refusal, willStart: move.willStart,
+            perform: { context throws(EndpointError) in
+                guard let mover = context.mover as? any QueueLocking else {
+                    throw .notBegun("the conversion", reason: "no AMQP address is known")
+                }
+                let result = try await Conversion.run(order, at: context.endpoint, by: mover) { order, tally in
+                    context.post([
+                        QueuesPanel.change {
+                            $0.move?.order = order
+                            $0.move?.tally = tally
+                        }
+                    ])
+                }
+                return .converted(result)
+            }, usesAMQP: true, job: .move, didEnd: move.didEnd)
+    }
+}

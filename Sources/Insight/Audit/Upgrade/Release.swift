@@ -1,0 +1,97 @@
+/// A release series of RabbitMQ, such as 4.2.
+package struct Release: Hashable, Comparable, Sendable, CustomStringConvertible {
+    private let major: Int
+    private let minor: Int
+
+    private init(_ major: Int, _ minor: Int) { (self.major, self.minor) = (major, minor) }
+
+    /// Reads "4.2" or "4.2.5"; nil for any other text.
+    package init?(_ version: String) {
+        let parts = version.split(separator: ".")
+        guard parts.count >= 2, let major = Int(parts[0]), let minor = Int(parts[1]) else { return nil }
+        self.init(major, minor)
+    }
+
+    package var description: String { "\(major).\(minor)" }
+
+    package static func < (left: Release, right: Release) -> Bool {
+        (left.major, left.minor) < (right.major, right.minor)
+    }
+
+    /// The release whose behaviour Warren's broker has.
+    static let ofWarren = Release(3, 10)
+
+    /// What a release demands of the cluster that is upgraded to it.
+    struct Demands {
+        let release: Release
+        /// The oldest release from which it can be reached in one step.
+        let oldestSource: Release
+        /// The flags that it is the first to require.
+        var flags: Set<String> = []
+        /// The rules that it is the first to bring.
+        var rules: [UpgradeRule] = []
+        /// What it changes that the management API cannot show, as instructions.
+        var unseen: [String] = []
+    }
+
+    /// The steps are those of https://www.rabbitmq.com/docs/upgrade#rabbitmq-version-upgradability. The flags are those
+    /// with `stability => required` in the source of 3.11.18, 3.12.14, 4.0.5 and 4.3.5. ``Demands/unseen`` is from the release
+    /// notes, and each rule names its own source.
+    static let table = [
+        Demands(
+            release: Release(3, 11), oldestSource: Release(3, 10),
+            flags: [
+                "implicit_default_bindings", "maintenance_mode_status", "quorum_queue", "user_limits",
+                "virtual_host_metadata",
+            ]),
+        Demands(
+            release: Release(3, 12), oldestSource: Release(3, 11),
+            flags: [
+                "classic_mirrored_queue_version", "classic_queue_type_delivery_support", "direct_exchange_routing_v2",
+                "drop_unroutable_metric", "empty_basic_get_metric", "feature_flags_v2", "listener_records_in_ets",
+                "stream_queue",
+                "stream_single_active_consumer", "tracking_records_in_ets",
+            ], rules: [.oldPatch]),
+        Demands(release: Release(3, 13), oldestSource: Release(3, 12)),
+        Demands(
+            release: Release(4, 0), oldestSource: Release(3, 13),
+            flags: [
+                "delete_ra_cluster_mqtt_node", "message_containers", "mqtt_v5", "rabbit_mqtt_qos0_queue",
+                "restart_streams",
+                "stream_filtering", "stream_sac_coordinator_unblock_group", "stream_update_config_command",
+            ], rules: [.experimentalKhepri, .mirroredQueue, .mirroringPolicy, .deliveryLimit],
+            unseen: [
+                "Remove classic_queue.default_version = 1 and cluster_formation.randomized_startup_delay_range from rabbitmq.conf.",
+                "Set max_message_size if any message is larger than 16 MiB, the new default.",
+                "Check applications that republish messages and count retries in x-death: the broker no longer continues that count.",
+            ]),
+        Demands(release: Release(4, 1), oldestSource: Release(3, 13), rules: [.smallFrameMax]),
+        Demands(
+            release: Release(4, 2), oldestSource: Release(3, 13),
+            unseen: [
+                "Check that AMQP 1.0 clients mark their messages as durable; without a header they are now transient."
+            ]),
+        Demands(
+            release: Release(4, 3), oldestSource: Release(4, 2),
+            flags: [
+                "detailed_queues_endpoint", "khepri_db", "message_containers_deaths_v2", "quorum_queue_non_voters",
+                "rabbitmq_4.0.0",
+                "rabbitmq_4.1.0", "rabbitmq_4.2.0",
+            ], rules: [.transientQueue, .globalQoS, .masterLocator, .queueVersion, .ramNode],
+            unseen: [
+                "Check that AMQP 1.0 clients use the addresses /queues/NAME and /exchanges/NAME/KEY; the old ones are refused."
+            ]),
+    ]
+
+    /// The releases that Warren has rules for, the oldest first.
+    package static let targets = table.map(\.release)
+
+    /// The fewest supported steps to a later release; empty if there is no such path.
+    func steps(to goal: Release) -> [Release] {
+        guard
+            let next = Self.table.last(where: { $0.oldestSource <= self && self < $0.release && $0.release <= goal })?
+                .release
+        else { return [] }
+        return [next] + next.steps(to: goal)
+    }
+}

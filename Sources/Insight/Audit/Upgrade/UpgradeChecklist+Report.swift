@@ -1,0 +1,96 @@
+import Foundation
+import WarrenBasics
+package import WarrenManagementModel
+
+/// Names are the broker's own: the caller must replace control characters in each line.
+extension UpgradeChecklist {
+    /// The lines of plain text.
+    package var text: [String] {
+        var lines = ["Upgrade checklist for \(source): \(title)"] + (path.map { [$0] } ?? [])
+        for (number, rule) in rules.enumerated() {
+            let words = rule.words
+            lines += [
+                "", "\(number + 1). \(rule.impact.rawValue.capitalizedFirst): \(rule.rawValue)", "   \(words.effect)",
+                "   \(words.remedy)",
+            ]
+            for item in items where item.rule == rule {
+                lines.append("   - \(item.words)")
+                if item.kind != .connection { lines += item.clients.map { "       consumed by \($0.words)" } }
+                if let command = item.command(at: source) { lines.append("       \(command)") }
+            }
+            lines.append("   See \(words.source)")
+        }
+        if !gaps.isEmpty { lines += ["", "Not checked"] + gaps.map { "   - \($0)" } }
+        if !unseen.isEmpty { lines += ["", "What Warren cannot see"] + unseen.map { "   - \($0)" } }
+        return lines + ["", verdict.capitalizedFirst + "."]
+    }
+
+    package var json: JSONValue {
+        [
+            "source": .string(source), "product": .string(product), "from": .string(from.description),
+            "steps": .array(steps.map { .string($0.description) }), "verdict": .string(verdict),
+            "items": .array(items.map { $0.json(at: source) }), "gaps": .array(gaps.map(JSONValue.string)),
+            "unseen": .array(unseen.map(JSONValue.string)),
+        ]
+    }
+
+    /// The rules that have found something, in the order in which to fix them.
+    package var rules: [UpgradeRule] { UpgradeRule.allCases.filter { rule in items.contains { $0.rule == rule } } }
+}
+
+extension UpgradeChecklist.Item {
+    /// "queue orders in vhost shop", with the detail.
+    package var words: String {
+        let title =
+            kind == .connection
+            ? clients[0].words : "\(kind.rawValue) \(id.name)" + (id.vhost.isEmpty ? "" : " in vhost \(id.vhost)")
+        return detail.isEmpty ? title : "\(title): \(detail)"
+    }
+
+    /// The fix as a shell command; nil if it has none, or takes several requests.
+    func command(at address: String) -> String? {
+        let words: [String]
+        switch fix {
+        case nil, .changes: return nil
+        case .enableFlag: words = ["rabbitmqctl", "enable_feature_flag", id.name]
+        case .convert: words = ["warren", "messages", "convert", address, "--vhost", id.vhost, id.name]
+        case .replacePolicy(let policy):
+            let noun = policy.isOperator ? "operator_policy" : "policy"
+            let encoder = JSONEncoder()
+            encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+            guard let definition = try? String(decoding: encoder.encode(policy.definition), as: UTF8.self) else {
+                return nil
+            }
+            words =
+                policy.definition.isEmpty
+                ? ["rabbitmqctl", "clear_\(noun)", "--vhost", id.vhost, id.name]
+                : [
+                    "rabbitmqctl", "set_\(noun)", "--vhost", id.vhost, "--priority", "\(policy.priority)", "--apply-to",
+                    policy.appliesTo,
+                    id.name, policy.pattern, definition,
+                ]
+        }
+        return words.map { word in
+            let isPlain =
+                !word.isEmpty && word.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_./:@".contains($0)) }
+            return isPlain ? word : "'" + word.replacing("'", with: #"'\''"#) + "'"
+        }.joined(separator: " ")
+    }
+
+    package func json(at address: String) -> JSONValue {
+        func text(_ text: String?) -> JSONValue { text.map(JSONValue.string) ?? .null }
+        let clients = clients.map { client -> JSONValue in
+            [
+                "connection": .string(client.connection), "name": text(client.name), "user": text(client.user),
+                "host": text(client.host),
+            ]
+        }
+        return [
+            "rule": .string(rule.rawValue), "impact": .string(rule.impact.rawValue), "kind": .string(kind.rawValue),
+            "vhost": .string(id.vhost), "name": .string(id.name), "detail": .string(detail), "clients": .array(clients),
+            "effect": .string(rule.words.effect), "remedy": .string(rule.words.remedy),
+            "source": .string(rule.words.source),
+            "command": text(command(at: address)),
+        ]
+    }
+}

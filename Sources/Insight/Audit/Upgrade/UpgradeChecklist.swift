@@ -1,0 +1,103 @@
+package import WarrenManagementModel
+
+/// What must be done before the next supported step of an upgrade of RabbitMQ.
+package struct UpgradeChecklist: Sendable {
+    /// One object that a rule has found.
+    package struct Item: Hashable, Sendable {
+        package enum Kind: String, Sendable {
+            case flag, node, connection, queue, policy
+            case operatorPolicy = "operator policy"
+        }
+
+        package let rule: UpgradeRule
+        package let kind: Kind
+        /// Flags, nodes and connections have no vhost.
+        package let id: ObjectID
+        /// What is particular to this object; may be empty.
+        package var detail = ""
+        /// The clients that must change.
+        package var clients: [ClientIdentity] = []
+        /// Nil if Warren cannot fix it safely, or not yet.
+        package var fix: Fix?
+    }
+
+    /// A change that Warren can make.
+    package enum Fix: Hashable, Sendable {
+        case enableFlag
+        case convert
+        /// The policy without its mirroring keys. If it has no other key, it is cleared.
+        case replacePolicy(PolicyInfo)
+        case changes([Change])
+    }
+
+    /// The broker's address, and its product with the versions of its nodes.
+    package let source: String
+    package let product: String
+    package let from: Release
+    /// The releases on the way to the goal. The checklist is for the first. Empty if the broker runs the goal already.
+    package let steps: [Release]
+    /// In the order in which to fix them.
+    package private(set) var items: [Item] = []
+    /// What could not be read, in sentences. With a gap the upgrade is never called safe.
+    package let gaps: [String]
+    /// What the management API never shows, as instructions.
+    package private(set) var unseen: [String] = []
+    /// Whether the broker is a Warren, which is replaced and not upgraded.
+    let isMove: Bool
+
+    /// - Throws: ``EndpointError/notBegun(_:reason:)`` if no supported path leads to the goal.
+    package init(_ snapshot: UpgradeSnapshot, goal: Release) throws(EndpointError) {
+        let survey = snapshot.survey
+        (source, from, gaps, isMove) = (survey.source, snapshot.release, survey.gaps, survey.broker.product == .warren)
+        product = isMove ? survey.broker.productTitle : "RabbitMQ " + snapshot.versions.joined(separator: " and ")
+        steps = isMove ? [goal] : from.steps(to: goal)
+        guard goal == from || goal > from && steps.last == goal else {
+            throw .notBegun(
+                "the checklist",
+                reason: goal < from
+                    ? "the broker runs \(product), and RabbitMQ cannot be downgraded"
+                    : "Warren has no rules for an upgrade from \(product)")
+        }
+        let passed = Release.table.filter { from < $0.release && $0.release <= steps.first ?? from }
+        let finder = UpgradeFinder(
+            snapshot, rules: Set(passed.flatMap(\.rules)), flags: Set(passed.flatMap(\.flags)), goal: goal)
+        items = UpgradeRule.allCases.flatMap { finder.items(of: $0).sorted { $0.id < $1.id } }
+
+        guard let next = steps.first else { return }
+        unseen =
+            finder.unseen + passed.flatMap(\.unseen) + [
+                "Check that RabbitMQ \(next) supports your Erlang version and your community plugins."
+            ]
+        if survey.isLive { unseen.append("Check the clients that are not connected now.") }
+    }
+
+    /// "RabbitMQ 3.13.7 → 4.2".
+    package var title: String { steps.first.map { "\(product) → \(isMove ? "RabbitMQ " : "")\($0)" } ?? product }
+
+    /// How the checklist relates to the goal; nil if it leads there.
+    package var path: String? {
+        if isMove {
+            return
+                "Warren cannot be upgraded to RabbitMQ in place. These changes prepare its definitions and clients for a move."
+        }
+        if steps.isEmpty { return "The cluster runs \(from), so only its feature flags were checked." }
+        guard steps.count > 1 else { return nil }
+        return
+            "This upgrade takes \(steps.count) steps: \(([from] + steps).map(\.description).joined(separator: " → ")). "
+            + "This checklist covers the first; check again after it."
+    }
+
+    /// The worst impact as a severity; nil without an item.
+    package var severity: Severity? { items.map(\.rule.impact.severity).max() }
+
+    /// Whether the upgrade will work, in a few words.
+    package var verdict: String {
+        let blockers = items.count { $0.rule.impact.severity > .note }
+        let others = items.count == blockers ? "" : ", \((items.count - blockers).grouped) to review"
+        if steps.isEmpty, blockers > 0 {
+            return "\(blockers.counting("feature flag")) to enable before the next upgrade"
+        }
+        if blockers > 0 { return "not ready: \(blockers.grouped) to fix\(others)" }
+        return gaps.isEmpty ? "no blocker found\(others)" : "unknown: the check is incomplete\(others)"
+    }
+}

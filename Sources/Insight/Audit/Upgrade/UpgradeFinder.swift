@@ -1,0 +1,191 @@
+import WarrenManagementModel
+import WarrenTopology
+
+/// Finds the objects that each upgrade rule is about.
+struct UpgradeFinder {
+    typealias Item = UpgradeChecklist.Item
+
+    /// RabbitMQ 4.1 refuses less (release notes of 4.1.0).
+    private static let minFrameMax = 8192
+
+    private let snapshot: UpgradeSnapshot
+    private let auditor: Auditor
+    /// What the releases of this step bring.
+    private let rules: Set<UpgradeRule>
+    private let requiredFlags: Set<String>
+    /// Whether a later step denies global QoS. RabbitMQ 4.2 no longer reports who uses it, so it is checked at once.
+    private let deniesGlobalQoS: Bool
+
+    private var survey: BrokerSnapshot { snapshot.survey }
+
+    init(_ snapshot: UpgradeSnapshot, rules: Set<UpgradeRule>, flags: Set<String>, goal: Release) {
+        (self.snapshot, auditor, self.rules, requiredFlags) = (snapshot, Auditor(snapshot.survey), rules, flags)
+        deniesGlobalQoS = Release.table.contains {
+            snapshot.release < $0.release && $0.release <= goal && $0.rules.contains(.globalQoS)
+        }
+    }
+
+    /// What this release does not report.
+    var unseen: [String] {
+        guard deniesGlobalQoS, !survey.channels.isEmpty, survey.channels.allSatisfy({ $0.globalPrefetchCount == nil })
+        else { return [] }
+        return [
+            "Search the broker's log for global_qos: \(survey.broker.productTitle) does not report which clients use global QoS."
+        ]
+    }
+
+    func items(of rule: UpgradeRule) -> [Item] {
+        switch rule {
+        case .requiredFlag, .stableFlag: return flags.filter { $0.rule == rule }
+        case .globalQoS: return globalQoS
+        case .mirroringPolicy, .mirroringKeys:
+            return rules.contains(.mirroringPolicy) ? mirroringPolicies.filter { $0.rule == rule } : []
+        case _ where !rules.contains(rule): return []
+        case .experimentalKhepri:
+            return snapshot.flags.filter { $0.name == "khepri_db" && $0.state == "enabled" }.map {
+                item(rule, .flag, $0.name)
+            }
+        case .oldPatch:
+            return nodes.filter { Int($0.version?.trimmingPrefix("3.11.") ?? "") ?? .max < 18 }.map {
+                item(rule, .node, $0.name, $0.version ?? "")
+            }
+        case .smallFrameMax:
+            return snapshot.connections.compactMap { connection in
+                guard connection.protocol?.contains("0-9") == true, let size = connection.frameMax,
+                    (1..<Self.minFrameMax).contains(size)
+                else { return nil }
+                return item(rule, ClientIdentity(connection), "frame_max=\(size)")
+            }
+        case .masterLocator:
+            return queues(rule) { $0.arguments["x-queue-master-locator"] != nil }
+                + survey.policies.filter { $0.definition["queue-master-locator"] != nil }.map { item(rule, $0) }
+        case .queueVersion: return queues(rule) { $0.arguments["x-queue-version"] == 1 }
+        case .transientQueue: return queues(rule) { $0.durable == false && $0.exclusive != true }
+        case .mirroredQueue:
+            return mirrored.map { queue in
+                var item = item(rule, queue.info)
+                item.detail = obstacle(to: queue).map { "it cannot be converted: \($0)" } ?? ""
+                item.fix = item.detail.isEmpty && survey.isLive ? .convert : nil
+                return item
+            }
+
+        case .deliveryLimit: return deliveryLimits
+        case .ramNode: return nodes.filter { $0.type == "ram" }.map { item(rule, .node, $0.name) }
+        }
+    }
+
+    /// A Warren without a data directory calls its nodes "ram" too.
+    private var nodes: [NodeInfo] { survey.broker.product == .rabbitMQ ? survey.nodes : [] }
+
+    /// An experimental flag is never offered: a later release may be unable to upgrade from it. No flag is offered while the
+    /// releases differ, because the broker does not mark all flags as unavailable that are unsafe then.
+    private var flags: [Item] {
+        let isMixed = snapshot.versions.count > 1
+        return snapshot.flags.compactMap { flag in
+            let isRequired = requiredFlags.contains(flag.name)
+            guard flag.state != "enabled", !flag.isExperimental, isRequired || !isMixed else { return nil }
+            var item = item(isRequired ? .requiredFlag : .stableFlag, .flag, flag.name, flag.summary ?? "")
+            item.fix = isMixed || flag.state != "disabled" ? nil : .enableFlag
+            return item
+        }
+    }
+
+    private var globalQoS: [Item] {
+        let converted = rules.contains(.mirroredQueue) ? mirrored.flatMap { auditor.consumers[$0.id] ?? [] } : []
+        let feedsConverted = Set(converted.compactMap(\.channelDetails?.name))
+        let channels = survey.channels.filter {
+            $0.globalPrefetchCount ?? 0 > 0 && (deniesGlobalQoS || feedsConverted.contains($0.name))
+        }
+        let clients = channels.map { channel in
+            var details = channel.connectionDetails ?? ChannelDetails(name: channel.name)
+            details.user = channel.user
+            return ClientIdentity(details, among: snapshot.connections)
+        }
+        return Set(clients.compactMap { $0 }).map { item(.globalQoS, $0) }
+    }
+
+    /// On a single node a queue has no mirror to lose, and a temporary queue is not meant to last.
+    private var mirrored: [QueueFacts] {
+        auditor.nodes.count == 1
+            ? []
+            : auditor.queues.filter { $0.kind == .classic && $0.policy["ha-mode"] != nil && !$0.isTemporary }
+    }
+
+    private func obstacle(to queue: QueueFacts) -> String? {
+        queue.info.obstacleToConversion
+            ?? auditor.routing.bindingsToQueue[queue.id]?.lazy.compactMap {
+                $0.obstacleToConversion(exchangeType: auditor.routing.exchanges[$0.sourceID]?.type)
+            }.first
+    }
+
+    /// A policy gets its fix only when no queue is left that would lose its mirrors and could be converted.
+    private var mirroringPolicies: [Item] {
+        let waiting = mirrored.filter { obstacle(to: $0) == nil }
+        return survey.policies.filter { $0.definition["ha-mode"] != nil }.map { policy in
+            let count = waiting.count {
+                auditor.policies.matching($0.id, .classicQueue, isOperator: policy.isOperator) == policy
+            }
+            var (item, stripped) = (
+                item(
+                    auditor.nodes.count == 1 && survey.broker.product == .rabbitMQ ? .mirroringKeys : .mirroringPolicy,
+                    policy), policy
+            )
+            stripped.definition = policy.definition.withoutMirroring
+            if count > 0 {
+                item.detail = "first convert its \(count.counting("mirrored queue"))"
+            } else if survey.isLive {
+                item.fix = .replacePolicy(stripped)
+            }
+            return item
+        }
+    }
+
+    private var deliveryLimits: [Item] {
+        let targets = Set(
+            auditor.queues.flatMap { queue in
+                auditor.deadLetterRoutes(of: queue).flatMap { $0.queueIDs(in: queue.id.vhost) }
+            })
+        return auditor.queues.filter { $0.kind == .quorum && !$0.has("delivery-limit") }.map { queue in
+            var item = Item(rule: .deliveryLimit, kind: .queue, id: queue.id)
+            if let exchange = queue.deadLetterExchange {
+                item.detail = "dead-letters to \(exchange.isEmpty ? "the default exchange" : exchange)"
+                return item
+            }
+            item.detail =
+                auditor.deadLetterConflict(of: queue) ?? "has no dead-letter exchange, so such messages will be dropped"
+            // The chain of dead-letter queues must end somewhere.
+            let changes = targets.contains(queue.id) ? [] : auditor.offered(auditor.addingDeadLetters(to: queue))
+            item.fix = changes.isEmpty ? nil : .changes(changes)
+            return item
+        }
+    }
+
+    // MARK: Items
+
+    private func queues(_ rule: UpgradeRule, where matches: (QueueInfo) -> Bool) -> [Item] {
+        survey.queues.filter(matches).map { item(rule, $0) }
+    }
+
+    /// Brokers do not record who has declared a queue, so its consumers are named.
+    private func item(_ rule: UpgradeRule, _ queue: QueueInfo) -> Item {
+        let clients = (auditor.consumers[queue.id] ?? []).compactMap {
+            ClientIdentity($0.channelDetails, among: snapshot.connections)
+        }
+        return Item(
+            rule: rule, kind: .queue, id: queue.id, clients: Set(clients).sorted { $0.connection < $1.connection })
+    }
+
+    private func item(_ rule: UpgradeRule, _ policy: PolicyInfo) -> Item {
+        Item(rule: rule, kind: policy.isOperator ? .operatorPolicy : .policy, id: policy.id)
+    }
+
+    private func item(_ rule: UpgradeRule, _ client: ClientIdentity, _ detail: String = "") -> Item {
+        Item(
+            rule: rule, kind: .connection, id: ObjectID(vhost: "", name: client.connection), detail: detail,
+            clients: [client])
+    }
+
+    private func item(_ rule: UpgradeRule, _ kind: Item.Kind, _ name: String, _ detail: String = "") -> Item {
+        Item(rule: rule, kind: kind, id: ObjectID(vhost: "", name: name), detail: detail)
+    }
+}

@@ -1,0 +1,121 @@
+/// Something that must be dealt with before an upgrade of RabbitMQ. The cases are in the order in which to fix them, and the raw
+/// values are in reports. ``Release/table`` says which release brings which rule.
+package enum UpgradeRule: String, CaseIterable, Sendable {
+    case experimentalKhepri = "experimental-khepri"
+    case oldPatch = "old-patch"
+    case requiredFlag = "required-flag"
+    case stableFlag = "stable-flag"
+    case smallFrameMax = "small-frame-max"
+    case globalQoS = "global-qos"
+    case masterLocator = "queue-master-locator"
+    case queueVersion = "queue-version"
+    case transientQueue = "transient-queue"
+    case mirroredQueue = "mirrored-queue"
+    case mirroringPolicy = "mirroring-policy"
+    case mirroringKeys = "mirroring-keys"
+    case deliveryLimit = "delivery-limit"
+    case ramNode = "ram-node"
+
+    /// What happens if it is ignored.
+    package enum Impact: String, Sendable {
+        case node = "a node will not start"
+        case client = "a client will break"
+        case behaviour = "behaviour changes silently"
+        case risk = "the upgrade may fail"
+
+        /// For `--fail-on`, and for colours.
+        package var severity: Severity { self == .node ? .critical : self == .behaviour ? .note : .warning }
+    }
+
+    package var impact: Impact {
+        switch self {
+        case .experimentalKhepri, .oldPatch, .requiredFlag, .transientQueue, .mirroringPolicy: .node
+        case .smallFrameMax, .globalQoS, .masterLocator, .queueVersion: .client
+        case .mirroredQueue, .mirroringKeys, .deliveryLimit, .ramNode: .behaviour
+        case .stableFlag: .risk
+        }
+    }
+
+    /// What changes, what to do, and where that is documented.
+    package var words: (effect: String, remedy: String, source: String) {
+        let (docs, notes) = (
+            "https://www.rabbitmq.com/docs/", "https://github.com/rabbitmq/rabbitmq-server/releases/tag/"
+        )
+        return switch self {
+        case .experimentalKhepri:
+            (
+                "RabbitMQ 3.13 with khepri_db enabled cannot be upgraded in place, and the flag cannot be disabled.",
+                "Build a new cluster and move to it (a blue-green upgrade).", docs + "upgrade"
+            )
+        case .oldPatch:
+            (
+                "RabbitMQ 3.12 can be reached only from 3.11.18 or later.", "Install the latest 3.11 release first.",
+                docs + "upgrade"
+            )
+        case .requiredFlag:
+            (
+                "The new release requires this feature flag to be enabled before the upgrade.",
+                "Enable it while all nodes run the old release. That cannot be undone.", docs + "feature-flags"
+            )
+        case .stableFlag:
+            (
+                "RabbitMQ's upgrade guide asks for all stable feature flags to be enabled; a later release will require them.",
+                "Enable it. That cannot be undone.", docs + "upgrade"
+            )
+        case .smallFrameMax:
+            (
+                "From 4.1 on, RabbitMQ refuses a connection that asks for a frame_max below 8192.",
+                "Remove the client's frame_max setting. For amqplib on Node.js, upgrade to 0.10.7 or later.",
+                notes + "v4.1.0"
+            )
+        case .globalQoS:
+            (
+                "A channel with global QoS cannot consume from a quorum queue. RabbitMQ 4.3 denies global QoS, and applies "
+                    + "the prefetch to each consumer instead.",
+                "Call basic.qos without the global flag.", docs + "consumer-prefetch"
+            )
+        case .masterLocator:
+            (
+                "RabbitMQ 4.3 closes the connection of a client that declares a new queue with x-queue-master-locator.",
+                "Use queue-leader-locator instead, in declarations and in policies.", notes + "v4.3.0"
+            )
+        case .queueVersion:
+            ("RabbitMQ 4.3 refuses a declaration with x-queue-version=1.", "Remove the argument.", notes + "v4.3.0")
+        case .transientQueue:
+            (
+                "RabbitMQ 4.3 denies transient queues that are not exclusive: a node does not join while one exists, and clients "
+                    + "cannot declare them. Debian's package is patched to permit them.",
+                "Declare the queue as durable or exclusive. Or set deprecated_features.permit.transient_nonexcl_queues = true on "
+                    + "all nodes before the upgrade.", notes + "v4.3.0"
+            )
+        case .mirroredQueue:
+            (
+                "RabbitMQ 4 has no mirrors, so a mirrored queue will keep its messages on one node only.",
+                "Stop its clients and convert it to a quorum queue. Do that before you remove ha-mode.",
+                docs + "migrate-mcq-to-qq"
+            )
+        case .mirroringPolicy:
+            (
+                "A RabbitMQ 4 node does not join its cluster while any policy has ha-mode, even one that matches no queue. An "
+                    + "import of such a policy fails.",
+                "Remove the mirroring keys. The policy's other keys then apply to quorum queues too.", notes + "v4.0.1"
+            )
+        case .mirroringKeys:
+            (
+                "A single RabbitMQ 4 node starts with a policy that has ha-mode, but no other node can join it, and an import of the policy fails.",
+                "Remove the mirroring keys. The policy's other keys then apply to quorum queues too.", notes + "v4.0.1"
+            )
+        case .deliveryLimit:
+            (
+                "From 4.0 on, a quorum queue without a delivery limit gets a limit of 20, and then drops or dead-letters the message.",
+                "Give the queue a dead-letter exchange, or a higher delivery-limit. Do not use -1 before the upgrade: RabbitMQ 3 "
+                    + "treats it as 0.", notes + "v4.0.1"
+            )
+        case .ramNode:
+            (
+                "RabbitMQ 4.3 has no RAM nodes.",
+                "Change it to a disc node (rabbitmqctl change_cluster_node_type disc).", docs + "deprecated-features"
+            )
+        }
+    }
+}

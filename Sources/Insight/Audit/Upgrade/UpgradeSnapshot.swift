@@ -1,0 +1,63 @@
+package import WarrenManagementModel
+
+/// Everything that an upgrade checklist knows of a broker.
+package struct UpgradeSnapshot: Sendable {
+    var survey: BrokerSnapshot
+    var connections: [ConnectionInfo] = []
+    var flags: [FeatureFlag] = []
+    /// The release of the oldest node.
+    package let release: Release
+    /// The versions that the nodes run, the oldest first. There are several during an upgrade.
+    let versions: [String]
+
+    /// - Throws: ``EndpointError/notBegun(_:reason:)`` unless the broker is a Warren, or a RabbitMQ that reports its version.
+    package init(_ survey: BrokerSnapshot) throws(EndpointError) {
+        let broker = survey.broker
+        self.survey = survey
+        versions = Set(survey.nodes.compactMap(\.version) + [broker.version]).sorted {
+            $0.split(separator: ".").map { Int($0) ?? 0 }.lexicographicallyPrecedes(
+                $1.split(separator: ".").map { Int($0) ?? 0 })
+        }
+        if let reason = broker.obstacleToUpgradeChecklist { throw .notBegun("the checklist", reason: reason) }
+        guard let release = broker.product == .warren ? .ofWarren : Release(versions[0]) else {
+            throw .notBegun("the checklist", reason: "the broker does not report its version")
+        }
+        self.release = release
+        if !survey.isLive { self.survey.gaps.append("Feature flags and clients were not checked: a file has none.") }
+        for node in survey.nodes where node.running == false {
+            self.survey.gaps.append(
+                "The release of \(node.name) is not known, because it is not running. Start it before an upgrade.")
+        }
+    }
+
+    /// Reads all vhosts, because an upgrade affects all of them. A list that the user may not read becomes a gap.
+    package static func read(_ endpoint: any Inspecting) async throws(EndpointError) -> UpgradeSnapshot {
+        var snapshot = try UpgradeSnapshot(try await BrokerSnapshot.read(endpoint))
+        snapshot.connections =
+            try await snapshot.survey.optional("Connections") { () throws(EndpointError) in
+                try await endpoint.everyConnection(vhost: nil)
+            } ?? []
+        guard snapshot.survey.broker.product == .rabbitMQ, let broker = endpoint as? any FeatureInspecting else {
+            return snapshot
+        }
+        snapshot.flags =
+            try await snapshot.survey.optional("Feature flags") { () throws(EndpointError) in
+                try await broker.featureFlags()
+            } ?? []
+        return snapshot
+    }
+
+    /// The releases that a checklist can be made for. The first is that of an upgrade under way, or else the newest one.
+    package var goals: [Release] {
+        let all = Array(Release.targets.filter { $0 > release }.reversed())
+        let underWay = all.filter { $0 == versions.last.flatMap(Release.init) && survey.broker.product == .rabbitMQ }
+        return all.isEmpty ? [release] : underWay + all.filter { !underWay.contains($0) }
+    }
+}
+
+extension EndpointCapabilities {
+    /// Nil for RabbitMQ, and for Warren, whose users may move to RabbitMQ.
+    package var obstacleToUpgradeChecklist: String? {
+        [.rabbitMQ, .warren].contains(product) ? nil : "\(product.name) has no upgrade checklist"
+    }
+}

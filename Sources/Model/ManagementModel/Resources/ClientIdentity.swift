@@ -1,0 +1,33 @@
+/// What an operator needs to find the application behind a connection.
+package struct ClientIdentity: Hashable, Sendable {
+    /// The broker's name for the connection.
+    package let connection: String
+    /// The name that the client has given its connection, or else its library.
+    package let name: String?
+    package let user: String?
+    package let host: String?
+
+    package init(_ connection: ConnectionInfo) {
+        (self.connection, name) = (connection.name, connection.client.given ?? connection.client.product)
+        (user, host) = (connection.user, connection.peerHost)
+    }
+
+    /// The client of a channel. Nil if the broker does not know its connection yet.
+    package init?(_ channel: ChannelDetails?, among connections: [ConnectionInfo]) {
+        guard let channel, let connection = channel.connectionName ?? channel.name else { return nil }
+        if let listed = connections.first(where: { $0.name == connection }) {
+            self.init(listed)
+        } else {
+            self.init(connection, of: channel)
+        }
+    }
+
+    private init(_ connection: String, of channel: ChannelDetails) {
+        (self.connection, name, user, host) = (connection, nil, channel.user, channel.peerHost)
+    }
+
+    /// "billing (user app on 10.0.0.5, connection 10.0.0.5:41234 -> 10.0.0.1:5672)".
+    package var words: String {
+        "\(name ?? "unnamed client") (user \(user ?? "unknown") on \(host ?? "an unknown host"), connection \(connection))"
+    }
+}

@@ -1,0 +1,50 @@
+/// The names of the objects that exist while a classic queue is being converted to a quorum queue.
+package struct ConversionNames: Hashable, Sendable {
+    private static let prefix = "warren.convert."
+
+    /// The queue that is converted.
+    package let queue: QueueID
+
+    /// Takes the queue itself, or its temporary queue.
+    package init(_ id: QueueID) {
+        queue = QueueID(
+            vhost: id.vhost, name: Self.isTemporary(id) ? String(id.name.trimmingPrefix(Self.prefix)) : id.name)
+    }
+
+    /// Whether a queue is the ``temporary`` one of a conversion.
+    package static func isTemporary(_ id: QueueID) -> Bool { id.name.hasPrefix(prefix) }
+
+    /// The queue that holds the messages meanwhile. An exchange has the same name.
+    package var temporary: QueueID { QueueID(vhost: queue.vhost, name: Self.prefix + queue.name) }
+
+    /// An exclusive queue, which exists only as long as the process that converts.
+    package var lock: QueueID { QueueID(vhost: queue.vhost, name: "warren.converting." + queue.name) }
+}
+
+extension QueueInfo {
+    /// Why no quorum queue can take the place of this queue; nil if the queue itself shows no reason.
+    package var obstacleToConversion: String? {
+        if self.type ?? .classic != .classic { return "it is not a classic queue" }
+        if self.exclusive == true { return "a quorum queue cannot be exclusive" }
+        if self.autoDelete == true { return "a quorum queue cannot be auto-delete" }
+        if self.name.hasPrefix("amq.") { return "only the broker can declare a name that begins with amq." }
+        return self.isProtected == true || mqttClient != nil ? "a plugin of the broker declares it" : nil
+    }
+}
+
+extension BindingInfo {
+    /// Why this binding cannot be moved to another queue and back; nil if it can. `type` is that of its exchange.
+    package func obstacleToConversion(exchangeType type: String?) -> String? {
+        if let type, !["direct", "fanout", "topic", "headers"].contains(type) {
+            return "it is fed by \(source), an exchange of type \(type), where new bindings may change the routing"
+        }
+        // RabbitMQ 4.3.6 lists a void value as "undefined", and bytes that are not UTF-8 as a text about them.
+        let isAltered =
+            (arguments.values + [.string(routingKey)]).contains {
+                $0.stringValue?.hasPrefix("Not UTF-8, base64 is:") == true
+            }
+            || arguments.values.contains { $0 == "undefined" || $0 == .null }
+        return isAltered
+            ? "its binding to \(source) has a void or binary value, which the management API cannot copy" : nil
+    }
+}

@@ -1,0 +1,339 @@
+package import WarrenManagementModel
+import WarrenTopology
+
+/// A mover that can make sure that only one process at a time converts a queue.
+package protocol QueueLocking: MessageMoving {
+    /// Declares an exclusive queue, which the broker deletes when this process ends.
+    /// - Throws: ``EndpointError/notBegun(_:reason:)`` if another process has it.
+    func lock(_ id: QueueID, at endpoint: any Inspecting) async throws(EndpointError) -> any QueueLock
+}
+
+/// The connection that holds a lock.
+package protocol QueueLock: Sendable {
+    /// The present figures of a queue in the lock's vhost. Those of the management API are seconds old.
+    func count(_ queue: String) async throws(EndpointError) -> (ready: Int, consumers: Int)
+    func release() async
+}
+
+/// Replaces a classic queue with a quorum queue of the same name.
+///
+/// Messages and bindings go to a temporary queue, the empty classic queue is deleted, and they come back to the new one. A
+/// rollback is the same way back, to the classic queue. The messages are published through a fanout exchange, so that
+/// they keep their routing keys and reach no other queue.
+///
+/// All state is on the broker, and every step may be repeated, so the next run continues one that was killed:
+///
+/// | Temporary queue | The queue | The exchange is bound to it | What is left to do |
+/// | --- | --- | --- | --- |
+/// | missing | classic | no | everything |
+/// | exists | classic | no | empty and delete the queue, then as below |
+/// | exists | missing | no | declare the quorum queue, then as below |
+/// | exists | quorum | either | the way back |
+/// | exists | classic | yes | the way back, as a rollback |
+package struct Conversion {
+    package typealias Endpoint = any Inspecting & Administering
+    /// Gets the move that is under way, and its progress.
+    package typealias Report = @Sendable (MoveOrder, MoveTally) -> Void
+
+    /// How long clients may take to stop. RabbitMQ reports a publisher for up to 10 s after its last message.
+    private static let patience: Duration = .seconds(15)
+    /// How long a message may be on its way from an exchange to a queue that was just unbound.
+    private static let settlingTime: Duration = .seconds(1)
+    /// How often a queue is emptied before Warren gives up deleting it.
+    private static let attempts = 3
+    /// An estimate of the size of a message's properties, which no statistic reports.
+    private static let propertyBytes = 64
+
+    private let plan: ConversionPlan
+    private let template: MoveOrder
+    private let endpoint: Endpoint
+    private let mover: any MessageMoving
+    private let lock: any QueueLock
+    private let report: Report
+    private var result: ConversionResult
+
+    private var queue: QueueID { plan.names.queue }
+    private var temporary: QueueID { plan.names.temporary }
+
+    /// The order that moves a queue's messages to its temporary queue. Its options apply to the whole conversion.
+    package static func order(for id: QueueID, safetyCopies: String?) -> MoveOrder {
+        let names = ConversionNames(id)
+        var order = MoveOrder(from: names.queue, to: .exchange(names.temporary.name))
+        order.safetyCopies = safetyCopies
+        return order
+    }
+
+    /// Converts the queue of an ``order(for:safetyCopies:)``, or continues its conversion. Cancelling the task leaves it unfinished.
+    /// - Throws: Only if nothing was changed.
+    package static func run(
+        _ order: MoveOrder, at endpoint: Endpoint, by mover: any QueueLocking, report: @escaping Report
+    ) async throws(EndpointError) -> ConversionResult {
+        let names = ConversionNames(order.from)
+        let lock = try await mover.lock(names.lock, at: endpoint)
+        let outcome: Result<ConversionResult, EndpointError>
+        do throws(EndpointError) {
+            var conversion = Conversion(
+                plan: try await ConversionPlan.read([names.queue], at: endpoint)[0].get(), template: order,
+                endpoint: endpoint,
+                mover: mover, lock: lock, report: report, result: ConversionResult(names: names))
+            outcome = .success(try await conversion.run())
+        } catch {
+            outcome = .failure(error)
+        }
+        await lock.release()
+        return try outcome.get()
+    }
+
+    private mutating func run() async throws(EndpointError) -> ConversionResult {
+        var backlog: Int?
+        switch plan.stage {
+        case .done:
+            result.outcome = .unchanged
+            return result
+        case .interrupted: result.wasResumed = true
+        case .notBegun:
+            let ready = try await waitUntilUnused()
+            try await requireRoom(for: ready)
+            try await requirePermissions()
+            try await endpoint.declareQueue(vhost: temporary.vhost, name: temporary.name, settings: plan.temporary)
+            backlog = ready
+        }
+        do throws(EndpointError) {
+            try await declareExchange()
+            if let reason = try await replaceQueue() {
+                result.outcome = .rolledBack(reason)
+                try await restoreClassicQueue()
+            }
+            try await waitForConsumersToLeave(temporary)
+            try await transfer(from: temporary, to: queue)
+        } catch {
+            result.outcome = .unfinished(error == .cancelled ? "it was stopped" : error.reason)
+            return result
+        }
+        // The conversion is complete, whatever this question yields.
+        if let backlog, let ready = try? await lock.count(queue.name).ready {
+            result.late = max(result.late, max(result.moved, ready) - backlog)
+        }
+        return result
+    }
+
+    // MARK: Before the first change
+
+    private func requireRoom(for ready: Int) async throws(EndpointError) {
+        guard let capacity = plan.capacity else { return }
+        var fits = ready <= capacity.maxLength ?? .max
+        if let limit = capacity.maxBytes,
+            let bytes = try await endpoint.listedQueue(queue, withStatistics: true).messageBytesReady
+        {
+            fits =
+                fits
+                && Double(bytes) + Double(ready * capacity.size(body: 0, properties: Self.propertyBytes))
+                    <= Double(limit)
+        }
+        if !fits {
+            throw .conversion(
+                "its \(ready.counting("message")) would not fit into the new queue; consume some, or raise its length limit"
+            )
+        }
+    }
+
+    /// Tries the bindings that the way back will need. Only administrators may read permissions, and repeating a binding changes nothing.
+    private func requirePermissions() async throws(EndpointError) {
+        for binding in try await bindings(of: queue) { try await endpoint.bind(binding) }
+        try await declareExchange()
+        do throws(EndpointError) {
+            try await connectExchange(to: queue)
+        } catch {
+            try await endpoint.deleteExchange(vhost: temporary.vhost, name: temporary.name, ifUnused: false)
+            throw error
+        }
+        try await endpoint.deleteExchange(vhost: temporary.vhost, name: temporary.name, ifUnused: false)
+    }
+
+    // MARK: Clients
+
+    /// Returns the number of ready messages, once the queue has no consumer and gets no message.
+    private func waitUntilUnused() async throws(EndpointError) -> Int {
+        let deadline = ContinuousClock.now + Self.patience
+        var before = try await lock.count(queue.name).ready
+        while true {
+            try await sleep(Self.settlingTime)
+            let (ready, consumers) = try await lock.count(queue.name)
+            let clients = try await QueueClients.read(queue, isGrowing: ready > before, at: endpoint)
+            let unacked = try await endpoint.listedQueue(queue, withStatistics: false).messagesUnacknowledged ?? 0
+            if consumers == 0, unacked == 0, clients.publishers == nil { return ready }
+            let reason =
+                clients.words
+                ?? (consumers > 0
+                    ? "it has \(consumers.counting("consumer"))"
+                    : "a client holds \(unacked.counting("unacknowledged message"))")
+            guard .now < deadline else { throw .conversion("stop its clients first: \(reason)") }
+            var tally = MoveTally()
+            tally.waitsFor = "its clients must stop: \(reason)"
+            report(template, tally)
+            before = ready
+        }
+    }
+
+    /// The consumer of a killed run may stay for a moment, and holds the first messages.
+    private func waitForConsumersToLeave(_ id: QueueID) async throws(EndpointError) {
+        let deadline = ContinuousClock.now + Self.patience
+        while try await lock.count(id.name).consumers > 0 {
+            guard .now < deadline else {
+                let clients = try await QueueClients.read(id, at: endpoint).words
+                throw .conversion("\(id.name) is in use" + (clients.map { ": \($0)" } ?? ""))
+            }
+            try await sleep(.milliseconds(250))
+        }
+    }
+
+    // MARK: The queue
+
+    private func find(_ id: QueueID) async throws(EndpointError) -> QueueInfo? {
+        do throws(EndpointError) { return try await endpoint.listedQueue(id, withStatistics: false) } catch .notFound {
+            return nil
+        }
+    }
+
+    /// Puts a quorum queue in the place of the classic one. Returns the reason if the conversion must be rolled back.
+    private mutating func replaceQueue() async throws(EndpointError) -> String? {
+        let redeclared = "a client has declared it again as a classic queue"
+        let found = try await find(queue)
+        if let found {
+            if found.type == .quorum { return nil }
+            if try await endpoint.bindings(.fromExchange(temporary)).contains(where: { $0.destination === queue.name })
+            {
+                return "an earlier run had begun to roll back"
+            }
+            if found.arguments != plan.record.arguments || (found.durable != false) != plan.record.durable {
+                return redeclared
+            }
+        }
+        var isDeleted = found == nil
+        do throws(EndpointError) {
+            if !isDeleted {
+                try await waitForConsumersToLeave(queue)
+                try await transfer(from: queue, to: temporary)
+                isDeleted = true
+            }
+            try await endpoint.declareQueue(vhost: queue.vhost, name: queue.name, settings: plan.record.quorum)
+            return nil
+        } catch {
+            // After a request without an answer, the broker's state is not known.
+            switch error {
+            case .notBegun, .refused, .forbidden: break
+            default: throw error
+            }
+            guard isDeleted, let other = try await find(queue) else { return error.reason }
+            return other.type == .quorum ? nil : redeclared
+        }
+    }
+
+    private func restoreClassicQueue() async throws(EndpointError) {
+        if let policy = plan.record.policy,
+            try await endpoint.policies(vhost: queue.vhost).contains(where: { $0.id == policy.id })
+        {
+            try await endpoint.clearPolicy(vhost: policy.vhost, name: policy.name)
+        }
+        if try await find(queue) == nil {
+            try await endpoint.declareQueue(vhost: queue.vhost, name: queue.name, settings: plan.record.classic)
+        }
+    }
+
+    // MARK: Messages and bindings
+
+    /// Moves the messages and the bindings of one queue to the other, and deletes the empty one.
+    private mutating func transfer(from source: QueueID, to target: QueueID) async throws(EndpointError) {
+        try await connectExchange(to: target)
+        // The backlog goes first, so that the messages of a forgotten publisher come behind it.
+        do throws(EndpointError) {
+            _ = try await move(from: source)
+        } catch .notBegun(let what, let reason) where source == temporary {
+            // The queue may be full. Its clients can use it again all the same.
+            try await moveBindings(from: source, to: target)
+            throw .notBegun(what, reason: reason)
+        }
+        for attempt in 1...Self.attempts {
+            try await moveBindings(from: source, to: target)
+            result.late += try await move(from: source)
+            do throws(EndpointError) {
+                return source == queue ? try await deleteClassicQueue() : try await deleteTemporaryQueue()
+            } catch .notBegun where attempt < Self.attempts {
+                continue
+            } catch .refused where attempt < Self.attempts {
+                continue
+            }
+        }
+    }
+
+    private func declareExchange() async throws(EndpointError) {
+        try await endpoint.declareExchange(
+            vhost: temporary.vhost, name: temporary.name, settings: ExchangeSettings(type: "fanout"))
+    }
+
+    /// Makes a queue the only destination of the temporary exchange.
+    private func connectExchange(to target: QueueID) async throws(EndpointError) {
+        try await endpoint.bind(
+            BindingInfo(vhost: target.vhost, source: temporary.name, destination: target.name, routingKey: ""))
+        for binding in try await endpoint.bindings(.fromExchange(temporary)) where binding.destination !== target.name {
+            try await endpoint.unbind(binding)
+        }
+    }
+
+    /// Without those of the default exchange and of the temporary one.
+    private func bindings(of id: QueueID) async throws(EndpointError) -> [BindingInfo] {
+        try await endpoint.bindings(.toQueue(id)).filter { !$0.source.isEmpty && $0.source !== temporary.name }
+    }
+
+    /// Binds before it unbinds, so that no message is without a route.
+    private func moveBindings(from source: QueueID, to target: QueueID) async throws(EndpointError) {
+        let bindings = try await bindings(of: source)
+        for var binding in bindings {
+            binding.destination = target.name
+            try await endpoint.bind(binding)
+        }
+        for binding in bindings { try await endpoint.unbind(binding) }
+        if !bindings.isEmpty { try await sleep(Self.settlingTime) }
+    }
+
+    /// Moves the ready messages through the exchange, and returns their number.
+    /// - Throws: `notBegun` if one of them stays.
+    private mutating func move(from source: QueueID) async throws(EndpointError) -> Int {
+        guard try await lock.count(source.name).ready > 0 else { return 0 }
+        var order = template
+        order.from = source
+        // No message may stay in the temporary queue.
+        if source == temporary { order.allowsConversion = true }
+        let tally = try await mover.move(order, at: endpoint) { [report, order] in report(order, $0) }
+        if source == temporary { result.moved += tally.moved }
+        result.atRisk += tally.atRisk
+        guard !Task.isCancelled else { throw .cancelled }
+        guard tally.isComplete else { throw .conversion(tally.words(order)) }
+        return tally.moved
+    }
+
+    /// The policy comes first, so that the queue is missing only between two requests.
+    private func deleteClassicQueue() async throws(EndpointError) {
+        try await endpoint.requireNoMessages(in: queue)
+        if let policy = plan.record.policy { try await endpoint.setPolicy(policy) }
+        try await endpoint.deleteQueue(vhost: queue.vhost, name: queue.name, ifEmpty: true, ifUnused: true)
+    }
+
+    /// A quorum queue has no `if-empty`, and only its statistics count unacknowledged messages. So they must be newer than
+    /// the last move. The exchange goes first, because the queue is the sign of an unfinished conversion.
+    private func deleteTemporaryQueue() async throws(EndpointError) {
+        try await sleep(try await endpoint.capabilities().statisticsInterval)
+        let deadline = ContinuousClock.now + Self.patience
+        while try await endpoint.listedQueue(temporary, withStatistics: false).messages != 0 {
+            guard .now < deadline else { throw .conversion("\(temporary.name) is not reported as empty") }
+            try await sleep(.milliseconds(250))
+        }
+        guard try await lock.count(temporary.name) == (0, 0) else { throw .conversion("\(temporary.name) is in use") }
+        try await endpoint.deleteExchange(vhost: temporary.vhost, name: temporary.name, ifUnused: false)
+        try await endpoint.deleteQueue(vhost: temporary.vhost, name: temporary.name, ifEmpty: false, ifUnused: false)
+    }
+
+    private func sleep(_ time: Duration) async throws(EndpointError) {
+        do { try await Task.sleep(for: time) } catch { throw .cancelled }
+    }
+}

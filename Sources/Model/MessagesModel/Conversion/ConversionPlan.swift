@@ -1,0 +1,291 @@
+import Foundation
+import WarrenBasics
+package import WarrenManagementModel
+package import WarrenTopology
+
+/// What the conversion of a classic queue to a quorum queue will do, by the broker's state just before it.
+package struct ConversionPlan: Sendable {
+    /// What a conversion must remember once the classic queue is deleted. It is kept in an argument of the temporary queue,
+    /// so that any process can finish the work. Brokers ignore arguments that do not begin with `x-`.
+    struct Record: Sendable, Codable {
+        static let argument = "warren-conversion"
+
+        /// As the classic queue was declared.
+        var durable: Bool
+        var arguments: [String: JSONValue]
+        /// The policy that gives the quorum queue the settings of the classic one; nil if it needs none.
+        var policy: PolicyInfo?
+
+        var classic: QueueSettings { QueueSettings(durable: durable, arguments: arguments) }
+        var quorum: QueueSettings { QueueSettings(type: .quorum, arguments: forQuorumQueue(arguments, prefix: "x-")) }
+    }
+
+    /// Where a conversion stands.
+    package enum Stage: Sendable { case notBegun, interrupted, done }
+
+    package let names: ConversionNames
+    package private(set) var stage = Stage.notBegun
+    /// What happens, in whole sentences. The first one is the summary.
+    package private(set) var details: [String] = []
+    /// What the user must do first, and what changes for clients.
+    package private(set) var warnings: [String] = []
+    private(set) var record = Record(durable: true, arguments: [:])
+    private(set) var temporary = QueueSettings()
+    /// The limits of the new queue; nil if it has none.
+    private(set) var capacity: QueueBehaviour.Capacity?
+
+    /// All sentences, the most important first.
+    package var lines: [String] { details.prefix(1) + warnings + details.dropFirst() }
+
+    /// Reads the plans for some queues. A temporary queue stands for the queue that it belongs to.
+    ///
+    /// - Returns: For each queue its plan, or ``EndpointError/notBegun(_:reason:)`` if it cannot be converted.
+    /// - Throws: If the broker cannot be read.
+    package static func read(
+        _ ids: [QueueID], at endpoint: any Inspecting
+    ) async throws(EndpointError) -> [Result<ConversionPlan, EndpointError>] {
+        let broker = try await endpoint.capabilities()
+        var vhosts: [ExactName: (topology: VhostTopology, policies: [PolicyInfo])] = [:]
+        var plans: [Result<ConversionPlan, EndpointError>] = []
+        for id in ids {
+            let vhost: (topology: VhostTopology, policies: [PolicyInfo])
+            if let known = vhosts[id.vhost.exact] {
+                vhost = known
+            } else {
+                vhost = (try await .read(id.vhost, at: endpoint), try await endpoint.allPolicies(vhost: id.vhost))
+                vhosts[id.vhost.exact] = vhost
+            }
+            var plan: ConversionPlan
+            do throws(EndpointError) {
+                plan = try ConversionPlan(ConversionNames(id), in: vhost.topology, policies: vhost.policies, on: broker)
+            } catch {
+                plans.append(.failure(error))
+                continue
+            }
+            if plan.stage == .notBegun, let clients = try await QueueClients.read(plan.names.queue, at: endpoint).words
+            {
+                plan.warnings.insert("Stop its clients first; Warren closes none of them: \(clients).", at: 0)
+            }
+            plans.append(.success(plan))
+        }
+        return plans
+    }
+
+    package init(
+        _ names: ConversionNames, in topology: VhostTopology, policies: [PolicyInfo], on broker: EndpointCapabilities
+    ) throws(EndpointError) {
+        self.names = names
+        let name = names.queue.name
+        if let temporary = topology.behaviour(of: names.temporary.name.exact)?.queue {
+            let text = temporary.arguments[Record.argument]?.stringValue ?? ""
+            guard let record = try? JSONDecoder().decode(Record.self, from: Data(text.utf8)) else {
+                throw .conversion("the queue \(temporary.name) exists, and does not belong to a conversion")
+            }
+            (self.record, stage) = (record, .interrupted)
+            details = ["Finishes the interrupted conversion of \(name), or rolls it back if it cannot be finished."]
+            warnings = [ConversionResult.duplicates.capitalizedFirst + ".", declarationAdvice]
+            return
+        }
+        guard let queue = topology.behaviour(of: name.exact)?.queue else {
+            throw .notFound("queue '\(name)' in vhost '\(names.queue.vhost)'")
+        }
+        guard broker.queueTypes.contains(.quorum) else {
+            throw .conversion("\(broker.productTitle) has no quorum queues")
+        }
+        guard queue.type != .quorum else {
+            (stage, details) = (.done, ["\(name) is already a quorum queue."])
+            return
+        }
+        let index = PolicyIndex(policies, on: broker)
+        if let obstacle = queue.obstacleToConversion ?? obstacle(in: topology, index, on: broker) {
+            throw .conversion(obstacle)
+        }
+        record = Record(durable: queue.durable != false, arguments: queue.arguments)
+        let policySentence = try carryPolicy(of: queue, policies, index, on: broker)
+        try describe(
+            queue, policySentence, in: topology, PolicyIndex(policies + [record.policy].compactMap { $0 }, on: broker),
+            on: broker)
+    }
+
+    // MARK: Obstacles
+
+    private func obstacle(in topology: VhostTopology, _ policies: PolicyIndex, on broker: EndpointCapabilities)
+        -> String?
+    {
+        let name = names.queue.name
+        if names.lock.name.utf8.count > 255 {
+            return "its name is too long to derive the name of a temporary queue from it"
+        }
+        if let problem = name.amqpProblem ?? (broker.isEmbedded ? nil : names.queue.vhost.urlProblem ?? name.urlProblem)
+        {
+            return problem
+        }
+        for binding in topology.bindings(to: name, isQueue: true) {
+            if let obstacle = binding.obstacleToConversion(exchangeType: topology.exchange(binding.source)?.type) {
+                return obstacle
+            }
+        }
+        var temporary = QueueInfo(vhost: names.temporary.vhost, name: names.temporary.name)
+        temporary.type = .quorum
+        let (policy, definition) = policies.choice(for: temporary)
+        let limits = ["message-ttl", "expires", "max-length", "max-length-bytes", "delivery-limit"]
+        let unsafe = definition.filter { $0.key.hasPrefix("federation-") || limits.contains($0.key) && $0.value != -1 }
+        if let unknown = policies.leftOut.first {
+            return "Warren cannot tell whether the policy \(unknown.policy.name) would apply: \(unknown.cause)"
+        }
+        guard !unsafe.isEmpty else { return nil }
+        let limiting = policies.matching(temporary.id, .quorumQueue, isOperator: true)
+            .flatMap { $0.definition.keys.contains(where: unsafe.keys.contains) ? "operator policy \($0.name)" : nil }
+        return
+            "the \(limiting ?? "policy \(policy ?? "")") would give the temporary queue \(temporary.name) \(listed(unsafe)), "
+            + "which could drop or federate messages; exclude that queue from the policy's pattern"
+    }
+
+    // MARK: Settings
+
+    /// Sets ``Record/policy`` if the policies would give the quorum queue other settings. Returns a sentence about that.
+    private mutating func carryPolicy(
+        of queue: QueueInfo, _ policies: [PolicyInfo], _ index: PolicyIndex, on broker: EndpointCapabilities
+    ) throws(EndpointError) -> String? {
+        let (old, next) = (index.matching(queue.id, .classicQueue), index.matching(queue.id, .quorumQueue))
+        func ofQueues(_ policy: PolicyInfo?) -> [String: JSONValue] {
+            (policy?.definition ?? [:]).filter { $0.key != "alternate-exchange" }
+        }
+        // An operator policy that is only for classic queues is replaced as well.
+        let limiting = index.matching(queue.id, .classicQueue, isOperator: true).flatMap {
+            $0 == index.matching(queue.id, .quorumQueue, isOperator: true) ? nil : $0
+        }
+        var wanted = forQuorumQueue(
+            limiting == nil ? ofQueues(old) : queue.effectivePolicyDefinition ?? [:], prefix: "")
+        // A policy that no classic queue can have was written for queues like the new one.
+        if let next, !next.targets(.classic) || !next.settings(lackedBy: .classic, in: PolicyTable(broker)).isEmpty {
+            wanted.merge(ofQueues(next)) { own, _ in own }
+        }
+        // The argument wins in a classic queue, but the policy would win in a quorum queue.
+        if queue.arguments["x-overflow"] != nil { wanted["overflow"] = nil }
+        guard wanted != ofQueues(next) else {
+            return next.flatMap { $0 == old ? nil : "The policy \($0.name) will apply to it." }
+        }
+        let name = "quorum.\(queue.name)"
+        if policies.contains(where: { !$0.isOperator && $0.name === name }) {
+            throw .conversion("it needs a new policy, but a policy named \(name) exists")
+        }
+        if broker.user?.has(.policymaker) == false {
+            throw .conversion("it needs a new policy, which requires the policymaker tag")
+        }
+        // A policy cannot be empty. This setting changes nothing.
+        if wanted.isEmpty { wanted["overflow"] = record.quorum.arguments["x-overflow"] ?? "drop-head" }
+        record.policy = PolicyInfo(
+            vhost: queue.vhost, name: name, pattern: PolicyInfo.pattern(only: queue.name),
+            appliesTo: broker.policyTargets.contains("quorum_queues") ? "quorum_queues" : "queues",
+            priority: min(max(old?.priority ?? 0, next?.priority ?? 0), .max - 1) + 1, definition: wanted)
+        let reason =
+            if let limiting {
+                "The operator policy \(limiting.name) does not apply to quorum queues"
+            } else if let old, old != next { "The policy \(old.name) does not apply to quorum queues" } else {
+                "The policy \(next?.name ?? "") would change its settings"
+            }
+        return "\(reason), so it gets a policy of its own, \(name): \(listed(wanted))."
+    }
+
+    private mutating func describe(
+        _ queue: QueueInfo, _ policySentence: String?, in topology: VhostTopology, _ policies: PolicyIndex,
+        on broker: EndpointCapabilities
+    ) throws(EndpointError) {
+        var converted = queue
+        (converted.type, converted.arguments) = (.quorum, record.quorum.arguments)
+        let definition = policies.choice(for: converted).definition
+        let (old, new) = (
+            QueueRules(queue), QueueRules(type: .quorum, arguments: converted.arguments, policy: definition)
+        )
+        converted.effectivePolicyDefinition = definition
+        capacity = QueueBehaviour(converted, on: broker).capacity
+
+        // With a delivery limit, returned messages keep their place. One whose own TTL ends here is dead-lettered as before.
+        temporary = QueueSettings(type: .quorum, arguments: ["x-delivery-limit": 1_000_000])
+        temporary.arguments["x-dead-letter-exchange"] = old.deadLetterExchange.map(JSONValue.string)
+        temporary.arguments["x-dead-letter-routing-key"] = old.deadLetterExchange.flatMap { _ in old.deadLetterKey }
+            .map(JSONValue.string)
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = .sortedKeys
+        guard let text = try? encoder.encode(record) else {
+            throw .conversion("its arguments cannot be written as JSON")
+        }
+        temporary.arguments[Record.argument] = .string(String(decoding: text, as: UTF8.self))
+
+        warnings.append(declarationAdvice)
+        if broker.isRabbitMQ4 {
+            warnings.append(
+                "A quorum queue always has priorities, of its own kind: messages with different priorities change their order."
+            )
+        } else if old["max-priority"] != nil {
+            warnings.append("A quorum queue has no priorities on \(broker.productTitle).")
+        }
+        if let capacity, capacity.maxBytes != nil, capacity.size(body: 0, properties: 1) > 0 {
+            warnings.append(
+                "Its limit in bytes will count headers too. Messages that do not fit wait in the temporary queue.")
+        }
+        if old.overflow == "reject-publish-dlx" {
+            warnings.append("When it is full, it still refuses messages, but no longer dead-letters them.")
+        }
+        if let limit = new.deliveryLimit(on: broker) {
+            let fate = new.deadLetterExchange == nil ? "dropped" : "dead-lettered"
+            warnings.append("A message is \(fate) when its delivery has failed more than \(limit.counting("time")).")
+        }
+        if let time = new.expires {
+            warnings.append("The queue is deleted after \(time.asDuration) without a consumer, so start them in time.")
+        }
+        let sources = topology.deadLetterSources(of: queue.name).filter {
+            topology.rules(of: $0)?.deadLetterExchange == ""
+        }
+        warnings.append(
+            "The queue does not exist for a moment. A message that is sent to it by its name then has no route"
+                + (sources.isEmpty ? "." : "; that includes dead letters from \(Figures.some(sources))."))
+
+        let keys =
+            converted.arguments.keys.filter { $0.hasPrefix("x-") }.map { String($0.dropFirst(2)) } + definition.keys
+        let settings = Dictionary(keys.filter { $0 != "queue-type" }.compactMap { key in new[key].map { (key, $0) } }) {
+            $1
+        }
+        let lost = (queue.effectivePolicyDefinition ?? [:]).keys.filter { new[$0] == nil }.sorted()
+        let bindings = topology.bindings(to: queue.name, isQueue: true).count.counting("binding")
+        details = [
+            "Converts \(queue.name) to a quorum queue. It keeps its name, its \(bindings) and its messages, in order and with "
+                + "their routing keys.",
+            settings.isEmpty
+                ? "It will have no limits or other settings." : "Its settings will be: \(listed(settings)).",
+            policySentence,
+            lost.isEmpty ? nil : "These policy keys do not exist for quorum queues: \(lost.joined(separator: ", ")).",
+            "The messages pass through a temporary queue and exchange, \(names.temporary.name), and consumers will see "
+                + "that exchange's name. A CC header becomes CC-moved.",
+            "TTLs start again. Messages that could expire are also saved to a safety copy, unless copies are turned off.",
+        ].compactMap { $0 }
+    }
+
+    private var declarationAdvice: String {
+        let new = record.quorum.arguments
+        let removed = record.arguments.keys.filter { new[$0] == nil }.sorted()
+        let changed = new.filter { record.arguments[$0.key] != $0.value }
+        return "Clients must declare it \(record.durable ? "" : "as durable, ")with \(listed(changed))"
+            + (removed.isEmpty ? "" : " and without \(removed.joined(separator: ", "))")
+            + ". Consumers must not use global QoS."
+    }
+}
+
+/// The arguments or policy keys of a classic queue as a quorum queue can have them (RabbitMQ, "Migrating from Mirrored Classic
+/// Queues to Quorum Queues"). RabbitMQ 3.13 and 4.3 refuse a declaration with one of the others.
+private func forQuorumQueue(_ settings: [String: JSONValue], prefix: String) -> [String: JSONValue] {
+    let lacking = ["ha-", "max-priority", "queue-mode", "queue-version", "queue-master-locator"].map { prefix + $0 }
+    var kept = settings.filter { setting in !lacking.contains(where: setting.key.hasPrefix) }
+    if kept[prefix + "overflow"] == "reject-publish-dlx" { kept[prefix + "overflow"] = "reject-publish" }
+    return kept
+}
+
+private func listed(_ settings: [String: JSONValue]) -> String {
+    settings.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value == "" ? "\"\"" : "\($0.value)")" }.joined(
+        separator: ", ")
+}
+
+extension EndpointError {
+    static func conversion(_ reason: String) -> EndpointError { .notBegun("the conversion", reason: reason) }
+}

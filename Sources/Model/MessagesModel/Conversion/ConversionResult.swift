@@ -1,0 +1,56 @@
+package import WarrenManagementModel
+
+/// How a conversion has ended. No message is lost in any case, unless ``atRisk`` says so.
+package struct ConversionResult: Hashable, Sendable {
+    /// What the queue is now. The texts are the reasons.
+    package enum Outcome: Hashable, Sendable {
+        case converted
+        /// It was a quorum queue before.
+        case unchanged
+        /// It is a classic queue, with all its bindings and messages.
+        case rolledBack(String)
+        /// The temporary queue still exists, and may hold messages and bindings.
+        case unfinished(String)
+    }
+
+    static let duplicates = "up to \(MoveOrder.window.grouped) messages may be duplicated for each interruption"
+
+    package let names: ConversionNames
+    package var outcome = Outcome.converted
+    /// The messages that this run has moved from the temporary queue to the queue.
+    package var moved = 0
+    /// The messages that were published during this run.
+    package var late = 0
+    /// Whether an earlier run was interrupted.
+    package var wasResumed = false
+    /// Messages that the broker could drop, such as those with a TTL.
+    package var atRisk: [MessagesAtRisk] = []
+
+    /// Why the queue is not a complete quorum queue; nil if it is one.
+    package var problem: String? {
+        switch outcome {
+        case .converted, .unchanged: nil
+        case .rolledBack(let reason):
+            "rolled back: \(reason); it is a classic queue with all its messages"
+                + (moved > 0 ? ", whose order may have changed" : "")
+        case .unfinished(let reason):
+            "not finished: \(reason); messages may be waiting in \(names.temporary.name); deal with the cause, then convert it again"
+        }
+    }
+
+    /// What may have happened to some messages.
+    package var caveats: [String] {
+        [
+            late > 0 ? "\(late.counting("message")) arrived meanwhile and may be duplicated or out of order" : nil,
+            wasResumed ? "\(Self.duplicates), and those published since the first one may be out of order" : nil,
+        ].compactMap { $0 } + atRisk.map(\.clause)
+    }
+
+    /// The result, to follow the queue's name.
+    package var words: String {
+        let done =
+            outcome == .unchanged
+            ? "already a quorum queue" : "converted to a quorum queue, \(moved.counting("message")) moved"
+        return ([problem ?? done] + caveats).joined(separator: "; ")
+    }
+}

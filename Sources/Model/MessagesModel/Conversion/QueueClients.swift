@@ -1,0 +1,46 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// The clients that use a queue, by the broker's statistics. These are some seconds old.
+struct QueueClients {
+    private(set) var consumers: [String] = []
+    /// Nil if nothing is published to the queue. Brokers do not report who publishes to a queue, so these are all clients
+    /// that publish in its vhost.
+    private(set) var publishers: [String]?
+
+    /// With `isGrowing`, the queue is known to get messages, which may be dead letters and then count as no publishes.
+    static func read(
+        _ id: QueueID, isGrowing: Bool = false, at endpoint: any Inspecting
+    ) async throws(EndpointError) -> QueueClients {
+        let queue = try await endpoint.queue(vhost: id.vhost, name: id.name)
+        let consumers = queue.consumerDetails ?? []
+        let getsMessages = isGrowing || queue.messageStats?.publish?.rate ?? 0 > 0
+        var (connections, channels): ([ConnectionInfo], [ChannelInfo]) = ([], [])
+        do throws(EndpointError) {
+            if getsMessages || !consumers.isEmpty { connections = try await endpoint.everyConnection(vhost: id.vhost) }
+            if getsMessages { channels = try await endpoint.everyChannel(vhost: id.vhost) }
+        } catch let error where error.isRefusal {
+            // The clients are still reported, only without their names.
+        }
+        let publishing = channels.filter { $0.messageStats?.publish?.rate ?? 0 > 0 }.map { channel in
+            ClientIdentity(channel.connectionDetails, among: connections)?.words ?? "channel \(channel.name)"
+        }
+        return QueueClients(
+            consumers: consumers.map {
+                ClientIdentity($0.channelDetails, among: connections)?.words ?? "the tag \($0.consumerTag)"
+            },
+            publishers: getsMessages ? publishing : nil)
+    }
+
+    /// "it is consumed by …"; nil if it has no clients.
+    var words: String? {
+        func names(_ clients: [String]) -> String { Figures.some(Set(clients).sorted()) }
+        let parts = [
+            consumers.isEmpty ? nil : "it is consumed by \(names(consumers))",
+            publishers.map {
+                "it gets messages" + ($0.isEmpty ? "" : ", and the publishers in its vhost are \(names($0))")
+            },
+        ].compactMap { $0 }
+        return parts.isEmpty ? nil : parts.joined(separator: "; ")
+    }
+}

@@ -1,0 +1,98 @@
+import ArgumentParser
+import Foundation
+import WarrenChanges
+import WarrenConfig
+import WarrenManagementClient
+import WarrenManagementModel
+import WarrenMessages
+import WarrenMessagesModel
+import WarrenRemote
+import WarrenTerminal
+
+extension MessagesCommand {
+    /// `warren messages convert`.
+    struct Convert: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Convert classic queues to quorum queues, with their bindings, settings and messages.",
+            discussion: """
+                Stop the publishers and consumers of the queues first. If the command is interrupted, run it again: it finishes \
+                the conversion or rolls it back. Exits with 1 if a queue was not converted.
+                """)
+
+        @Argument(help: ArgumentHelp("The broker's address, then the queues.", valueName: "address-queue")) var words:
+            [String]
+        @Flag(help: "Print the plan and change nothing.") var dryRun = false
+        @OptionGroup var options: Consent
+
+        func run() async throws {
+            let address = options.remote.namesBroker ? [] : Array(words.prefix(1))
+            let names = words.dropFirst(address.count)
+            guard !names.isEmpty else { throw Failure("give the arguments as ADDRESS QUEUE…", .usage) }
+            try await options.remote.adding(address).withEndpoint { endpoint, target in
+                if !dryRun { try target.checkAllowed(unlock: options.unlock) }
+                let ids = names.map { QueueID(vhost: target.vhost ?? "/", name: $0) }
+                let plans = try await show(ids, at: endpoint)
+                if dryRun { return }
+                if plans.contains(where: { $0.stage != .done }) { try ask() }
+                for plan in plans {
+                    var order = Conversion.order(for: plan.names.queue, safetyCopies: options.safetyCopies(of: target))
+                    order.allowsConversion = options.allowConversion
+                    let result = try await convert(order, at: endpoint, by: target.mover)
+                    if result.problem != nil { throw Failure("\(order.from.name) was not converted", .no) }
+                }
+            }
+        }
+
+        /// Prints the plans. No queue is converted unless all can be.
+        private func show(_ ids: [QueueID], at endpoint: RemoteEndpoint) async throws -> [ConversionPlan] {
+            var plans: [ConversionPlan] = []
+            for (id, plan) in zip(ids, try await ConversionPlan.read(ids, at: endpoint)) {
+                var lines = ["Queue \(id.name) in vhost \(id.vhost) on \(endpoint.address)"]
+                switch plan {
+                case .success(let plan):
+                    plans.append(plan)
+                    lines += plan.lines.map { "    " + $0 }
+                case .failure(let error):
+                    guard case .notBegun(_, let reason) = error else { throw error }
+                    lines.append("    It cannot be converted: \(reason).")
+                }
+                for line in lines { dryRun ? Main.standardOutput(line.visible) : Main.standardError(line.visible) }
+            }
+            guard plans.count == ids.count else {
+                throw Failure(
+                    "\((ids.count - plans.count).counting("queue")) cannot be converted; nothing was changed", .no)
+            }
+            return plans
+        }
+
+        private func ask() throws {
+            if options.yes { return }
+            guard LoginPrompt.isAvailable else {
+                throw Failure("nothing was done; add --yes to proceed without confirmation", .no)
+            }
+            Main.standardError("Continue? [y/N] ", terminator: "")
+            guard ["y", "yes"].contains(readLine()?.lowercased()) else { throw Failure("nothing was changed", .no) }
+        }
+
+        private func convert(_ order: MoveOrder, at endpoint: RemoteEndpoint, by mover: MessageMover) async throws
+            -> ConversionResult
+        {
+            try await StopSignals.run(
+                cleaningUpWithin: .seconds(15), else: "run the command again to finish the conversion"
+            ) {
+                let progress = MoveProgress()
+                let begin = ActionRecord(
+                    action: "convert", kind: "queue", target: order.from, settings: [:], endpoint: endpoint.address,
+                    time: Date())
+                let result = try await Options.log.record(begin, result: MutationResult.converted) {
+                    defer { progress.end() }
+                    return try await Conversion.run(order, at: endpoint, by: mover) {
+                        progress.show($1, of: $0.from.name)
+                    }
+                }
+                Main.standardOutput("\(order.from.name): \(result.words)".visible)
+                return result
+            }
+        }
+    }
+}

@@ -1,0 +1,125 @@
+import Foundation
+import Testing
+import WarrenManagementModel
+
+@testable import WarrenAudit
+
+private func decoded<Value: Decodable>(_ json: String) throws -> Value {
+    try JSONDecoder().decode(Value.self, from: Data(json.utf8))
+}
+
+private func survey(_ versions: [String], queues: String = "[]", policies: [PolicyInfo] = []) throws -> BrokerSnapshot {
+    var survey = BrokerSnapshot(
+        source: "http://mq:15672",
+        broker: EndpointCapabilities(product: .rabbitMQ, version: versions[0], hasPolicies: true))
+    survey.nodes = versions.enumerated().map { place, version in
+        var node = NodeInfo(name: "rabbit@\(place)")
+        node.version = version
+        return node
+    }
+    (survey.queues, survey.policies) = (try decoded(queues), policies)
+    return survey
+}
+
+private func checklist(_ survey: BrokerSnapshot, to goal: String, flags: String = "[]") throws -> UpgradeChecklist {
+    var snapshot = try UpgradeSnapshot(survey)
+    snapshot.flags = try decoded(flags)
+    return try UpgradeChecklist(snapshot, goal: try #require(Release(goal)))
+}
+
+extension UpgradeChecklist {
+    fileprivate var found: [String] {
+        items.map { "\($0.rule.rawValue) \($0.id.name)\($0.fix == nil ? "" : " (fix)")" }
+    }
+}
+
+@Suite("the upgrade checklist")
+struct UpgradeTests {
+    private let cluster = ["3.13.7", "3.13.7", "3.13.7"]
+
+    @Test(
+        "the steps are the fewest that RabbitMQ supports",
+        arguments: [
+            ("3.10.8", "4.3", "3.11 3.12 3.13 4.2 4.3"), ("3.13.7", "4.1", "4.1"), ("4.0.5", "4.3", "4.2 4.3"),
+            ("4.3.6", "4.3", ""),
+        ])
+    func steps(from: String, to: String, steps: String) throws {
+        #expect(try checklist(survey([from]), to: to).steps.map(\.description).joined(separator: " ") == steps)
+    }
+
+    @Test("a downgrade, and a release that is older than the table, are refused", arguments: ["4.3.6", "3.8.2"])
+    func noPath(from: String) { #expect(throws: EndpointError.self) { try checklist(survey([from]), to: "4.2") } }
+
+    // Seen with RabbitMQ 4.2.5: a node does not join while any policy has ha-mode.
+    @Test(
+        "a policy with ha-mode is a blocker even if it matches nothing, and its key waits for the conversion of its queues"
+    )
+    func mirroring() throws {
+        let policies = [
+            PolicyInfo(vhost: "/", name: "ha", pattern: "^jobs", definition: ["ha-mode": "all"]),
+            PolicyInfo(vhost: "/", name: "old", pattern: "^it's$", definition: ["ha-mode": "all", "max-length": 5]),
+        ]
+        let queues =
+            #"[{"vhost":"/","name":"jobs","policy":"ha"},{"vhost":"/","name":"jobs.tmp","policy":"ha","auto_delete":true,"durable":false}]"#
+        let list = try checklist(survey(cluster, queues: queues, policies: policies), to: "4.2")
+        #expect(list.found == ["mirrored-queue jobs (fix)", "mirroring-policy ha", "mirroring-policy old (fix)"])
+        #expect(
+            list.items[2].command(at: "")
+                == #"rabbitmqctl set_policy --vhost / --priority 0 --apply-to all old '^it'\''s$' '{"max-length":5}'"#)
+        #expect(try checklist(survey(["3.13.7"], queues: queues, policies: policies), to: "4.2").severity == .note)
+        #expect(try checklist(survey(["3.12.14"], queues: queues, policies: policies), to: "4.2").items.isEmpty)
+    }
+
+    @Test("an experimental flag is never offered, and an enabled khepri_db on 3.13 is a blocker")
+    func flags() throws {
+        func found(_ versions: [String], to goal: String, khepri: String, stability: String = "experimental") throws
+            -> [String]
+        {
+            try checklist(
+                survey(versions), to: goal,
+                flags: """
+                    [{"name":"khepri_db","state":"\(khepri)","stability":"\(stability)"},
+                     {"name":"detailed_queues_endpoint","state":"disabled","stability":"stable"}]
+                    """
+            ).found
+        }
+        let stable = "stable-flag detailed_queues_endpoint (fix)"
+        #expect(try found(cluster, to: "4.2", khepri: "disabled") == [stable])
+        #expect(try found(cluster, to: "4.2", khepri: "enabled") == ["experimental-khepri khepri_db", stable])
+        #expect(try found(["4.0.5"], to: "4.2", khepri: "enabled") == [stable])
+        #expect(
+            try found(["4.2.5"], to: "4.3", khepri: "disabled", stability: "stable").last
+                == "required-flag khepri_db (fix)")
+        #expect(try found(["4.2.5", "3.13.7"], to: "4.2", khepri: "disabled").isEmpty)
+    }
+
+    @Test("a node that is down makes the verdict unknown")
+    func gap() throws {
+        var broker = try survey(cluster)
+        #expect(try checklist(broker, to: "4.2").verdict == "no blocker found")
+        broker.nodes[2].running = false
+        #expect(try checklist(broker, to: "4.2").verdict == "unknown: the check is incomplete")
+    }
+
+    @Test("transient queues block 4.3 and no earlier release, unless they are exclusive")
+    func transient() throws {
+        let queues =
+            #"[{"vhost":"/","name":"a","durable":false},{"vhost":"/","name":"b","durable":false,"exclusive":true}]"#
+        #expect(try checklist(survey(["4.2.5"], queues: queues), to: "4.3").found == ["transient-queue a"])
+        #expect(try checklist(survey(cluster, queues: queues), to: "4.3").items.isEmpty)
+    }
+
+    @Test("where a losing policy sets a dead-letter exchange, the audit and the checklist name the conflict")
+    func conflict() throws {
+        let policies = [
+            PolicyInfo(vhost: "/", name: "dlx", pattern: ".*", definition: ["dead-letter-exchange": "dead"]),
+            PolicyInfo(vhost: "/", name: "ttl", pattern: "^q$", priority: 1, definition: ["message-ttl": 1_000]),
+        ]
+        let broker = try survey(
+            cluster, queues: #"[{"vhost":"/","name":"q","type":"quorum","policy":"ttl"}]"#, policies: policies)
+        let conflict =
+            "The policy dlx sets a dead-letter exchange, but only one policy applies to a queue, and ttl wins."
+        #expect(AuditReport(broker).findings.first { $0.rule == .messageExpiry }?.remedy.hasPrefix(conflict) == true)
+        #expect(try checklist(broker, to: "4.2").items.first?.detail.hasPrefix(conflict) == true)
+    }
+}
