@@ -138,6 +138,11 @@ private struct Walk {
     /// Declares the objects that an earlier key may have deleted.
     private func declare(_ type: QueueType?) async throws {
         let endpoint = headless.client.endpoint
+        // The key that converts it has made it a quorum queue.
+        if try await endpoint.everyQueue(vhost: "/").contains(where: { $0.name == "walk.classic" && $0.type == .quorum }
+        ) {
+            try await endpoint.deleteQueue(vhost: "/", name: "walk.classic", ifEmpty: false, ifUnused: false)
+        }
         for type in Set(["classic", type ?? "classic"]) {
             // Two members on three nodes, so that one can be added and one removed.
             let arguments: [String: JSONValue] = type == "quorum" ? ["x-quorum-initial-group-size": .integer(2)] : [:]
