@@ -138,11 +138,7 @@ private struct Walk {
     /// Declares the objects that an earlier key may have deleted.
     private func declare(_ type: QueueType?) async throws {
         let endpoint = headless.client.endpoint
-        // The key that converts it has made it a quorum queue.
-        if try await endpoint.everyQueue(vhost: "/").contains(where: { $0.name == "walk.classic" && $0.type == .quorum }
-        ) {
-            try await endpoint.deleteQueue(vhost: "/", name: "walk.classic", ifEmpty: false, ifUnused: false)
-        }
+
         for type in Set(["classic", type ?? "classic"]) {
             // Two members on three nodes, so that one can be added and one removed.
             let arguments: [String: JSONValue] = type == "quorum" ? ["x-quorum-initial-group-size": .integer(2)] : [:]
@@ -269,6 +265,14 @@ private struct Walk {
             try await headless.wait(for: "a third member") { ($0.targetRow?.queue.members ?? []).count == 3 }
         case .removeReplica:
             try await headless.wait(for: "two members") { ($0.targetRow?.queue.members ?? []).count == 2 }
+        case .convert:
+            // The next keys expect the classic queue again.
+            try await headless.wait(for: "a quorum queue") { $0.targetRow?.queue.type == .quorum }
+            try await headless.client.endpoint.deleteQueue(vhost: "/", name: name, ifEmpty: false, ifUnused: false)
+            try await declare(nil)
+            try await headless.wait(for: "the classic queue") { state in
+                state.targetRow.map { $0.id.name != name || $0.queue.type == .classic } ?? true
+            }
         case .tail:
             await headless.press([.escape])
             // A RabbitMQ 4.3 that is too busy to delete the queue in time may nack the next publish.
