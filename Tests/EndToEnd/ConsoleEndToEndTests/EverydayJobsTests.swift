@@ -37,7 +37,11 @@ private final class Operator {
         }
     }
 
-    func type(_ text: String) async { await console.press(text.map(Key.character)) }
+    /// A confirmation ignores typed text in its first moments too.
+    func type(_ text: String) async throws {
+        if console.state.dialog is ConfirmDialog { try await Task.sleep(for: .confirmDelay) }
+        await console.press(text.map(Key.character))
+    }
 
     func sees(_ text: String) async throws {
         try await console.wait(for: "“\(text)”") { $0.render().text.contains(text) }
@@ -48,7 +52,7 @@ private final class Operator {
         try await press(panel)
         try await console.wait(for: "\(name) in the list") { $0.list.rows.contains { $0.ref.id.name == name } }
         try await press("/")
-        await type("name=" + name)
+        try await type("name=" + name)
         try await press(.enter)
         try await console.wait(for: "\(name) to be selected") { $0.list.selection?.id.name == name }
     }
@@ -101,9 +105,9 @@ struct EverydayJobsTests {
             try await user.declareShop()
             try await user.select("orders", in: "3")
             try await user.press("r")
-            await user.type("new.eu")
+            try await user.type("new.eu")
             try await user.sees("The message reaches 1 queue: billing.")
-            await user.type("rope")
+            try await user.type("rope")
             try await user.sees("The message reaches 1 queue: lost.")
             #expect(user.keys == 4)
             #expect(try await user.ready("billing") + user.ready("lost") == 0)
@@ -129,7 +133,7 @@ struct EverydayJobsTests {
         try await Operator.does { user in
             try await user.console.wait(for: "the broker") { $0.monitor.capabilities != nil }
             try await user.press("c")
-            await user.type("jobs")
+            try await user.type("jobs")
             try await user.press(.tab, .tab, " ", .tab, " ")
             try await user.sees("Creates jobs.dlq")
             try await user.press(.enter, .enter)
@@ -148,7 +152,7 @@ struct EverydayJobsTests {
             try await user.sees("guest")
             try await user.press("W")
             for (text, key) in [("viewer", Key.tab), ("secret", .tab), ("secret", .enter)] {
-                await user.type(text)
+                try await user.type(text)
                 try await user.press(key)
             }
             try await user.press(.enter)
@@ -178,13 +182,13 @@ struct EverydayJobsTests {
             try await user.sees("X moves the whole queue")
             try await user.press("X")
             try await user.sees("Remove all \(count.grouped) messages")
-            await user.type("billing.dlq")
+            try await user.type("billing.dlq")
             try await user.press(.enter, .enter)
             try await user.sees("\(count.grouped) messages exist only in billing.dlq-")
             #expect(try await user.ready("billing.dlq") == 0)
 
             try await user.press("/")
-            await user.type("order-\(count - 7);")
+            try await user.type("order-\(count - 7);")
             try await user.press(.enter)
             try await user.sees("whole file")
             #expect(user.console.state.feed?.log.rows.map(\.message.offset) == [count - 7])
