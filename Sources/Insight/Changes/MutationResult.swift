@@ -14,7 +14,7 @@ package enum MutationResult: Hashable, Sendable {
     case returned(Int, atRisk: MessagesAtRisk? = nil)
     /// Messages were moved or copied.
     case moved(MoveTally, by: MoveOrder)
-    /// A conversion to a quorum queue has ended, in whichever way.
+    /// A conversion to a quorum queue has finished, was rolled back, or has stopped halfway.
     case converted(ConversionResult)
 
     package var atRisk: [MessagesAtRisk] {

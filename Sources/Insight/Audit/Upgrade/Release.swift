@@ -35,7 +35,8 @@ package struct Release: Hashable, Comparable, Sendable, CustomStringConvertible 
     }
 
     /// The steps are those of https://www.rabbitmq.com/docs/upgrade#rabbitmq-version-upgradability. The flags are those
-    /// with `stability => required` in the source of 3.11.18, 3.12.14, 4.0.5 and 4.3.5. ``Demands/unseen`` is from the release
+    /// with `stability => required` in the source of 3.11.18, 3.12.14, 4.0.5 and 4.3.5, or listed as required in
+    /// https://www.rabbitmq.com/docs/feature-flags. ``Demands/unseen`` is from the release
     /// notes, and each rule names its own source.
     static let table = [
         Demands(

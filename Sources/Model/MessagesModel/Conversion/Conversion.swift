@@ -110,7 +110,7 @@ package struct Conversion {
             result.outcome = .unfinished(error == .cancelled ? "it was stopped" : error.reason)
             return result
         }
-        // The conversion is complete, whatever this question yields.
+        // This count only finds late messages. If it fails, the conversion is still complete.
         if let backlog, let ready = try? await lock.count(queue.name).ready {
             result.late = max(result.late, max(result.moved, ready) - backlog)
         }
