@@ -30,7 +30,7 @@ struct CommandLineTests {
         let (state, temporary) = (try TemporaryFolder(), try TemporaryFolder())
         let screen = try Command.output(
             [Repository.warren, "demo"], environment: ["XDG_STATE_HOME": state.path, "TMPDIR": temporary.path])
-        #expect(screen.contains(/ready +[1-9]/) && screen.contains(/Queues ([0-9] of )?7\s/), "\(screen)")
+        #expect(screen.contains(/ready +[1-9]/) && screen.contains(/Queues ([0-9] of )?9 ─/), "\(screen)")
         #expect(screen.contains("warren3@localhost"), "\(screen)")
         #expect(try FileManager.default.contentsOfDirectory(atPath: temporary.path) == [])
         withExtendedLifetime((state, temporary)) {}
