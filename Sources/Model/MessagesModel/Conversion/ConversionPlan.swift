@@ -248,9 +248,9 @@ package struct ConversionPlan: Sendable {
             $1
         }
         let lost = (queue.effectivePolicyDefinition ?? [:]).keys.filter { new[$0] == nil }.sorted()
-        let bindings = topology.bindings(to: queue.name, isQueue: true).count.counting("binding")
+        let count = queue.messages.map { " (\($0.grouped) now)" } ?? ""
         details = [
-            "Converts \(queue.name) to a quorum queue. It keeps its name, its \(bindings) and its messages, in order and with "
+            "Converts \(queue.name) to a quorum queue. It keeps its name, its bindings and its messages\(count), in order and with "
                 + "their routing keys.",
             settings.isEmpty
                 ? "It will have no limits or other settings." : "Its settings will be: \(listed(settings)).",
