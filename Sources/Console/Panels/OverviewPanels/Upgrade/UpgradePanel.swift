@@ -147,7 +147,7 @@ struct UpgradeRow: Sendable, Encodable {
         case .item(let item):
             item.kind == .connection
                 ? "client \(item.clients[0].name ?? item.id.name)" : "\(item.kind.rawValue) \(item.id.name)"
-        case .remark(_, let text): TextWidth.cutEnd(text, 40)
+        case .remark(_, let text): TextWidth.cutEnd(text, 37)
         }
     }
 
