@@ -6,11 +6,11 @@ internal import WarrenPOSIX
 ///     cluster   the number of nodes, which never changes; followed by "begins" until all have a journal
 ///     lock      held as long as a process uses it
 ///     NAME      the directory of a node
-public final class ClusterDirectory: Sendable {
+package final class ClusterDirectory: Sendable {
     /// Where it is.
-    public let path: String
+    package let path: String
     /// The names of the nodes' directories.
-    public let members: [String]
+    package let members: [String]
     private let lock: Int32
     /// Whether all nodes have had a journal. After an interrupted first start some have none.
     private let hasBegun: Mutex<Bool>
@@ -21,7 +21,7 @@ public final class ClusterDirectory: Sendable {
     /// the nodes' directories.
     /// - Throws: If the directory cannot be used, is in use, holds something else, or if half of the nodes or more have
     ///   lost their journals; its contents are then left unchanged.
-    public init(path: String, members: [String]) throws(StorageError) {
+    package init(path: String, members: [String]) throws(StorageError) {
         self.path = path
         self.members = members
         let nodes = members.count
@@ -67,21 +67,21 @@ public final class ClusterDirectory: Sendable {
     /// Notes that all nodes have a journal, if they do: one that is missing later has been lost. To be called once all
     /// nodes serve.
     /// - Throws: The system's error.
-    public func noteBeginning() throws(StorageError) {
+    package func noteBeginning() throws(StorageError) {
         guard !hasBegun.withLock({ $0 }), try journals().count == members.count else { return }
         try SystemCall.replace(Self.fileName(path), with: "\(members.count)\n", in: path)
         hasBegun.withLock { $0 = true }
     }
 
     /// The directory of a node.
-    public func path(of node: String) -> String { path + "/" + node }
+    package func path(of node: String) -> String { path + "/" + node }
 
     /// Whether a node has lost its journal: it has none, while more than half of all nodes have one. So it has
     /// forgotten what it promised to the others.
     ///
     /// The first answer about a node is from when the directory was opened: other nodes may have begun to write since.
     /// - Throws: If a directory cannot be read.
-    public func hasLostJournal(of node: String) throws(StorageError) -> Bool {
+    package func hasLostJournal(of node: String) throws(StorageError) -> Bool {
         let known = first.withLock { first in
             first.asked.insert(node).inserted ? first.lost.contains(node) : nil
         }

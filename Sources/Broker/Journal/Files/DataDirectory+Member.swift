@@ -8,7 +8,7 @@ extension DataDirectory {
     /// - Parameter floor: The time in seconds. The incarnation is higher, so that the node never uses one again: the file
     ///   may be lost, or restored from an old copy.
     /// - Throws: If the last one cannot be read.
-    public func raiseIncarnation(above floor: UInt64 = 0) throws(StorageError) -> UInt64 {
+    package func raiseIncarnation(above floor: UInt64 = 0) throws(StorageError) -> UInt64 {
         let name = Self.incarnationName(path)
         var last: UInt64 = 0
         if SystemCall.exists(name) {

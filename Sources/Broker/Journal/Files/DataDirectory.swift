@@ -7,18 +7,18 @@ internal import WarrenPOSIX
 ///     00000001.journal  segments by number
 ///     prepared          room for the next segment, filled with zeros
 ///     incarnation       only of a cluster member: the number of its last start
-public final class DataDirectory: Sendable {
+package final class DataDirectory: Sendable {
     /// The version of the format that this program writes and reads.
-    public static let format = 6
+    package static let format = 6
 
     /// Where it is.
-    public let path: String
+    package let path: String
     private let lock: Int32
 
     /// Opens a directory for this process alone, and makes it if there is none: a single node's or, if `isMember`, a
     /// cluster member's.
     /// - Throws: If the directory cannot be used, is in use, was written by a newer program, or is of the other kind.
-    public init(path: String, isMember: Bool = false) throws(StorageError) {
+    package init(path: String, isMember: Bool = false) throws(StorageError) {
         self.path = path
         if isMember { try Self.checkIsMember(path) } else { try Self.checkIsAlone(path) }
         try Self.make(path)
@@ -148,17 +148,17 @@ public final class DataDirectory: Sendable {
     }
 
     /// How far reading has come.
-    public struct Progress: Hashable, Sendable {
+    package struct Progress: Hashable, Sendable {
         /// Segments read.
-        public var segments: Int
+        package var segments: Int
         /// Segments there are.
-        public var total: Int
+        package var total: Int
     }
 
     /// Reads the whole journal, oldest records first, and cuts off an incomplete batch at its end, so that the journal
     /// can go on. All that was read is on the disk afterwards. Throws if bytes are damaged, with their place; `salvages`
     /// leaves them out instead.
-    public func recover(
+    package func recover(
         salvages: Bool = false, progress: (Progress) -> Void = { _ in }, _ visit: (JournalRecord) -> Void
     ) throws(StorageError) -> RecoveredJournal {
         var reader = JournalReader(salvages: salvages)
@@ -213,7 +213,7 @@ public final class DataDirectory: Sendable {
     }
 
     /// The error message for a lost journal.
-    public var isGone: StorageError {
+    package var isGone: StorageError {
         StorageError(
             "\(path) holds no journal, though the rest of the cluster has been used. Restore it from a copy, or start with "
                 + "--salvage: the node begins anew with what was agreed upon, and without what was in classic queues on it."

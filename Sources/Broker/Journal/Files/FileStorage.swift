@@ -5,9 +5,9 @@ internal import WarrenPOSIX
 /// third prepares the next segment.
 ///
 /// Everything but the threads' work happens on the owner's loop.
-public final class FileStorage: Storage, @unchecked Sendable {
+package final class FileStorage: Storage, @unchecked Sendable {
     /// When a batch counts as durable.
-    public enum Sync: String, Sendable, CaseIterable {
+    package enum Sync: String, Sendable, CaseIterable {
         /// Once the disk has it: it survives a loss of power.
         case always
         /// Once the system has it: it survives the end of the process, not of the machine.
@@ -39,7 +39,7 @@ public final class FileStorage: Storage, @unchecked Sendable {
 
     /// Keeps the journal in a directory. `post` runs its closure on the owner's loop. `roomBytes` are prepared ahead
     /// for the next segment.
-    public init(
+    package init(
         _ directory: DataDirectory, sync: Sync, roomBytes: Int = room(for: Journal.segmentBytes),
         post: @escaping @Sendable (@escaping @Sendable () -> Void) -> Void
     ) {
@@ -53,13 +53,13 @@ public final class FileStorage: Storage, @unchecked Sendable {
     }
 
     /// Files keep the bytes.
-    public var keepsBytes: Bool { true }
+    package var keepsBytes: Bool { true }
 
     /// Free bytes in the file system for this user.
-    public var freeBytes: Int? { directory.freeBytes }
+    package var freeBytes: Int? { directory.freeBytes }
 
     /// Writes and syncs on a thread of its own.
-    public func write(_ batch: JournalBatch, completed: @escaping (StorageError?) -> Void) {
+    package func write(_ batch: JournalBatch, completed: @escaping (StorageError?) -> Void) {
         waiting = completed
         writer.run { [self] in
             let error = carryOut(batch)
@@ -72,10 +72,10 @@ public final class FileStorage: Storage, @unchecked Sendable {
     }
 
     /// Removes the segment's file off the loop, after the reads that were requested before.
-    public func remove(segment: UInt64) { reader.run { [opened] in opened.remove(segment) } }
+    package func remove(segment: UInt64) { reader.run { [opened] in opened.remove(segment) } }
 
     /// Reads on a thread of its own.
-    public func fetch(_ fetch: JournalFetch, completed: @escaping () -> Void) {
+    package func fetch(_ fetch: JournalFetch, completed: @escaping () -> Void) {
         read(completed) { [opened, directory] in
             fetch.carryOut(
                 { (segment, offset, target) throws(StorageError) in try opened.read(segment, offset, target) },
@@ -84,7 +84,7 @@ public final class FileStorage: Storage, @unchecked Sendable {
     }
 
     /// Reads on a thread of its own.
-    public func read(_ contents: SegmentContents, byteCount: Int, completed: @escaping () -> Void) {
+    package func read(_ contents: SegmentContents, byteCount: Int, completed: @escaping () -> Void) {
         read(completed) { [opened, directory] in
             contents.carryOut(
                 { () throws(StorageError) in try opened.readAll(contents.segment, byteCount) },
@@ -105,13 +105,13 @@ public final class FileStorage: Storage, @unchecked Sendable {
     private var hasEnded: Bool { isAbandoned.load(ordering: .acquiring) }
 
     /// Stops all writes and callbacks, because the owner has gone. To be called on the owner's loop.
-    public func abandon() {
+    package func abandon() {
         isAbandoned.store(true, ordering: .releasing)
         waiting = nil
     }
 
     /// Waits until all batches have been written, and closes the files. Blocks; nothing may be written afterwards.
-    public func close() {
+    package func close() {
         writer.stop()
         reader.stop()
         preparer.stop()
@@ -120,7 +120,7 @@ public final class FileStorage: Storage, @unchecked Sendable {
     }
 
     /// Ends as in a crash of the process: bytes that the system has are kept, all others are lost. Blocks.
-    public func crash() {
+    package func crash() {
         isAbandoned.store(true, ordering: .releasing)
         close()
     }
@@ -128,7 +128,7 @@ public final class FileStorage: Storage, @unchecked Sendable {
     /// Ends as in a loss of power: bytes that were not synced are lost too, except at most `torn` bytes of the batch
     /// that was being written. Blocks.
     /// - Throws: The system's error.
-    public func losePower(torn: Int) throws(StorageError) {
+    package func losePower(torn: Int) throws(StorageError) {
         isAbandoned.store(true, ordering: .releasing)
         for worker in [writer, reader, preparer] { worker.stop() }
         if file >= 0 { closeFile() }
@@ -179,7 +179,7 @@ public final class FileStorage: Storage, @unchecked Sendable {
     // MARK: Room
 
     /// The bytes to prepare for a segment. Its last batch ends behind its limit.
-    public static func room(for segmentBytes: Int) -> Int { segmentBytes + segmentBytes / 32 }
+    package static func room(for segmentBytes: Int) -> Int { segmentBytes + segmentBytes / 32 }
 
     private var preparedName: String { directory.path + "/prepared" }
 

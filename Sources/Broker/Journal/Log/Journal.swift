@@ -28,12 +28,12 @@ public struct Journal {
     public private(set) var readable = JournalLocation.none
     private var handedEnd = JournalLocation.none
     /// The error after which nothing is written any more.
-    public private(set) var failure: StorageError?
+    package private(set) var failure: StorageError?
     /// Bytes of all segments that have not been removed, in the order of their numbers.
-    public private(set) var segmentSizes: [SegmentSize] = []
+    package private(set) var segmentSizes: [SegmentSize] = []
 
     /// Continues the journal that was recovered from its storage, or begins a new one.
-    public init(
+    package init(
         storage: any Storage, after recovered: RecoveredJournal = RecoveredJournal(),
         segmentLimit: Int = Journal.segmentBytes
     ) {
@@ -96,7 +96,7 @@ public struct Journal {
     private var handedOver = JournalPosition.zero
 
     /// The batch to hand to the storage: nil while one is under way or nothing has been appended.
-    public mutating func beginFlush() -> (storage: any Storage, batch: JournalBatch)? {
+    package mutating func beginFlush() -> (storage: any Storage, batch: JournalBatch)? {
         guard hasUnwritten else { return nil }
         isWriting = true
         handedOver = appended
@@ -118,7 +118,7 @@ public struct Journal {
     }
 
     /// Takes the storage's answer for the batch that was under way.
-    public mutating func completed(_ batch: JournalBatch, _ error: StorageError?) {
+    package mutating func completed(_ batch: JournalBatch, _ error: StorageError?) {
         isWriting = false
         batch.reset()
         spare = batch

@@ -4,22 +4,22 @@ internal import CWarrenJournal
 ///
 /// The loop makes the request. The storage carries it out on a thread of its own, in as few reads as the locations
 /// allow, and hands the same object back. Each payload is checked against the checksum in its record's header.
-public final class JournalFetch: @unchecked Sendable {
+package final class JournalFetch: @unchecked Sendable {
     /// Records so close to each other are read in one go, together with what lies between them.
     static let gapBytes = 8192
     /// Most bytes in one read; a single record may be longer.
     static let spanBytes = 4 << 20
 
     /// One record.
-    public struct Piece: Sendable {
+    package struct Piece: Sendable {
         /// Where it lies.
-        public let location: JournalLocation
+        package let location: JournalLocation
         /// About how many bytes its payload has; a wrong guess costs a second read.
-        public let expectedBytes: Int
+        package let expectedBytes: Int
         fileprivate var found: Found?
 
         /// A record at a location.
-        public init(at location: JournalLocation, expectedBytes: Int) {
+        package init(at location: JournalLocation, expectedBytes: Int) {
             self.location = location
             self.expectedBytes = max(0, expectedBytes)
         }
@@ -31,15 +31,15 @@ public final class JournalFetch: @unchecked Sendable {
     }
 
     /// The requested records, in any order.
-    public private(set) var pieces: [Piece]
+    package private(set) var pieces: [Piece]
     private var buffers: [[UInt8]] = []
 
     /// A fetch of some records.
-    public init(_ pieces: [Piece]) { self.pieces = pieces }
+    package init(_ pieces: [Piece]) { self.pieces = pieces }
 
     /// Reads all records. `read` fills a buffer from an offset in a segment and returns the number of bytes read;
     /// `describe` makes an error message of damage.
-    public func carryOut(
+    package func carryOut(
         _ read: (_ segment: UInt64, _ offset: Int, UnsafeMutableRawBufferPointer) throws(StorageError) -> Int,
         describe: (JournalDamage) -> StorageError
     ) {
@@ -136,7 +136,7 @@ public final class JournalFetch: @unchecked Sendable {
 
     /// Calls `body` with a record's kind and payload, valid during the call.
     /// - Throws: If the record could not be read.
-    public func withRecord<Value>(
+    package func withRecord<Value>(
         _ index: Int, _ body: (JournalRecord) -> Value
     ) throws(StorageError) -> Value {
         switch pieces[index].found {

@@ -1,67 +1,67 @@
 internal import WarrenBasics
 
 /// The state of a journal after it has been read.
-public struct RecoveredJournal: Hashable, Sendable {
+package struct RecoveredJournal: Hashable, Sendable {
     /// The position behind the last whole batch.
-    public var end = JournalPosition.zero
+    package var end = JournalPosition.zero
     /// The segment with the highest number; 0 where there is none.
-    public var lastSegment: UInt64 = 0
+    package var lastSegment: UInt64 = 0
     /// The sequence of the next batch.
-    public var nextSequence: UInt64 = 1
+    package var nextSequence: UInt64 = 1
     /// Bytes in use of each segment, by number.
-    public var segments: [SegmentSize] = []
+    package var segments: [SegmentSize] = []
     /// Damaged places that were left out, if that was allowed.
-    public var damage: [JournalDamage] = []
+    package var damage: [JournalDamage] = []
 
     /// A journal that has not begun.
-    public init() {}
+    package init() {}
 }
 
 /// A segment and the bytes in use of it.
-public struct SegmentSize: Hashable, Sendable {
+package struct SegmentSize: Hashable, Sendable {
     /// Segments are numbered from 1.
-    public var segment: UInt64
+    package var segment: UInt64
     /// Bytes in use.
-    public var bytes: Int
+    package var bytes: Int
 
     /// A segment of so many bytes.
-    public init(segment: UInt64, bytes: Int) {
+    package init(segment: UInt64, bytes: Int) {
         self.segment = segment
         self.bytes = bytes
     }
 }
 
 /// A place where durable bytes differ from what was written.
-public struct JournalDamage: Error, Hashable, Sendable, CustomStringConvertible {
+package struct JournalDamage: Error, Hashable, Sendable, CustomStringConvertible {
     /// The number of the damaged segment; 0 if the whole journal is gone.
-    public var segment: UInt64
+    package var segment: UInt64
     /// The first byte of the batch that cannot be read.
-    public var offset: Int
+    package var offset: Int
     /// What is wrong with the batch.
-    public var reason: String
+    package var reason: String
 
     /// What is wrong, and where.
-    public init(segment: UInt64, offset: Int, reason: String) {
+    package init(segment: UInt64, offset: Int, reason: String) {
         self.segment = segment
         self.offset = offset
         self.reason = reason
     }
 
     /// The journal is missing, although there was one.
-    public static let gone = JournalDamage(segment: 0, offset: 0, reason: "the journal is gone")
+    package static let gone = JournalDamage(segment: 0, offset: 0, reason: "the journal is gone")
 
     /// The reason, with its place if there is one.
-    public var description: String { segment == 0 ? reason : "segment \(segment), offset \(offset): \(reason)" }
+    package var description: String { segment == 0 ? reason : "segment \(segment), offset \(offset): \(reason)" }
 }
 
 /// One record as it is read.
-public struct JournalRecord {
+package struct JournalRecord {
     /// The record's kind, as numbered by the journal's owner.
-    public let kind: UInt8
+    package let kind: UInt8
     /// Valid during the call.
-    public let payload: UnsafeRawBufferPointer
+    package let payload: UnsafeRawBufferPointer
     /// The segment and the offset of the record's header.
-    public let location: JournalLocation
+    package let location: JournalLocation
 }
 
 extension JournalRecord {
@@ -79,7 +79,7 @@ extension JournalRecord {
 ///
 /// A batch is written only when all before it are durable. So unreadable bytes with no whole batch behind them are the
 /// torn end of the journal. They are damage if a whole batch follows, or if a batch says that more was durable.
-public struct JournalReader {
+package struct JournalReader {
     private(set) var recovered = RecoveredJournal()
     private let salvages: Bool
     /// The place from which the journal cannot be read: its torn end, unless a whole batch follows.
@@ -90,12 +90,12 @@ public struct JournalReader {
     private var isFirst = true
 
     /// Makes a reader that stops at damage, or with `salvages` leaves it out.
-    public init(salvages: Bool = false) { self.salvages = salvages }
+    package init(salvages: Bool = false) { self.salvages = salvages }
 
     /// Reads the next segment; numbers ascend. Returns the length of its readable part: the rest is to be cut off once
     /// everything has been read.
     /// - Throws: If durable bytes are damaged.
-    public mutating func read(
+    package mutating func read(
         segment: UInt64, _ bytes: UnsafeRawBufferPointer, _ visit: (JournalRecord) -> Void
     ) throws(JournalDamage) -> Int {
         if segment != recovered.lastSegment &+ 1 { expected = nil }
@@ -131,7 +131,7 @@ public struct JournalReader {
 
     /// The result once all segments have been read.
     /// - Throws: If more was durable than could be read.
-    public mutating func finish() throws(JournalDamage) -> RecoveredJournal {
+    package mutating func finish() throws(JournalDamage) -> RecoveredJournal {
         if highestDurable > recovered.end.rawValue {
             let damage =
                 torn

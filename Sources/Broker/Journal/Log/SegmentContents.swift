@@ -1,18 +1,18 @@
 /// All records of one segment, read back so that compaction can write the needed ones again.
-public final class SegmentContents: @unchecked Sendable {
+package final class SegmentContents: @unchecked Sendable {
     /// The segment.
-    public let segment: UInt64
+    package let segment: UInt64
     private var bytes: [UInt8] = []
     /// Where each record's header begins.
     private var records: [UInt32] = []
     /// The first reason why a part could not be read; nil if all of it could.
-    public private(set) var failure: StorageError?
+    package private(set) var failure: StorageError?
 
     /// Makes empty contents, to be filled by `carryOut`.
-    public init(segment: UInt64) { self.segment = segment }
+    package init(segment: UInt64) { self.segment = segment }
 
     /// Reads the segment: `read` returns all its bytes in use, `describe` makes an error message of damage.
-    public func carryOut(
+    package func carryOut(
         _ read: () throws(StorageError) -> [UInt8], describe: (JournalDamage) -> StorageError
     ) {
         do throws(StorageError) {
@@ -35,10 +35,10 @@ public final class SegmentContents: @unchecked Sendable {
     }
 
     /// Records that could be read.
-    public var recordCount: Int { records.count }
+    package var recordCount: Int { records.count }
 
     /// Calls `body` with a record, valid during the call.
-    public func withRecord<Value>(_ index: Int, _ body: (JournalRecord) -> Value) -> Value {
+    package func withRecord<Value>(_ index: Int, _ body: (JournalRecord) -> Value) -> Value {
         let offset = Int(records[index])
         return bytes.withUnsafeBytes { bytes in
             guard let record = JournalRecord(in: bytes, at: offset, of: segment) else {

@@ -2,7 +2,7 @@
 ///
 /// No call waits. Each answer is a callback on the caller's loop: a disk answers from another thread, the simulator
 /// when its seed says so, and memory at once.
-public protocol Storage: AnyObject {
+package protocol Storage: AnyObject {
     /// Whether bytes are kept at all. If not, no records need be made.
     var keepsBytes: Bool { get }
 
@@ -28,40 +28,40 @@ public protocol Storage: AnyObject {
 
 extension Storage {
     /// Unknown by default.
-    public var freeBytes: Int? { nil }
+    package var freeBytes: Int? { nil }
 }
 
 /// An error of the storage that keeps a journal: what is wrong, where, and what to do.
-public struct StorageError: Error, Hashable, Sendable, CustomStringConvertible {
+package struct StorageError: Error, Hashable, Sendable, CustomStringConvertible {
     /// Whether the storage is full.
-    public let isFull: Bool
+    package let isFull: Bool
     /// One or two sentences for a person.
-    public let description: String
+    package let description: String
 
     /// An error in words.
-    public init(_ description: String, isFull: Bool = false) {
+    package init(_ description: String, isFull: Bool = false) {
         self.description = description
         self.isFull = isFull
     }
 }
 
 /// Storage for a node without durability: it keeps nothing, and reports every batch as durable at once.
-public final class VolatileStorage: Storage {
+package final class VolatileStorage: Storage {
     /// Makes a storage that keeps nothing.
-    public init() {}
+    package init() {}
 
     /// Always false.
-    public var keepsBytes: Bool { false }
+    package var keepsBytes: Bool { false }
 
     /// Completes at once.
-    public func write(_ batch: JournalBatch, completed: @escaping (StorageError?) -> Void) { completed(nil) }
+    package func write(_ batch: JournalBatch, completed: @escaping (StorageError?) -> Void) { completed(nil) }
 
     /// Does nothing: there are no segments.
-    public func remove(segment: UInt64) {}
+    package func remove(segment: UInt64) {}
 
     /// Finds nothing: each record fails.
-    public func fetch(_ fetch: JournalFetch, completed: @escaping () -> Void) { completed() }
+    package func fetch(_ fetch: JournalFetch, completed: @escaping () -> Void) { completed() }
 
     /// Finds nothing.
-    public func read(_ contents: SegmentContents, byteCount: Int, completed: @escaping () -> Void) { completed() }
+    package func read(_ contents: SegmentContents, byteCount: Int, completed: @escaping () -> Void) { completed() }
 }

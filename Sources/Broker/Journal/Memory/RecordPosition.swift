@@ -3,13 +3,13 @@
 /// A position is an address, not an identity: it changes when a message leaves memory and is read back. A message is
 /// identified by its queue and its sequence in it.
 @frozen
-public struct RecordPosition: Hashable, BitwiseCopyable, Sendable {
+package struct RecordPosition: Hashable, BitwiseCopyable, Sendable {
     /// The segment in the upper 32 bits, the byte in the lower.
-    public let rawValue: UInt64
+    package let rawValue: UInt64
 
     /// The position that a raw value stands for.
     @inlinable
-    public init(rawValue: UInt64) { self.rawValue = rawValue }
+    package init(rawValue: UInt64) { self.rawValue = rawValue }
 
     @inlinable
     init(segment: Int, offset: Int) {
@@ -18,9 +18,9 @@ public struct RecordPosition: Hashable, BitwiseCopyable, Sendable {
 
     /// Index of the segment.
     @inlinable
-    public var segment: Int { Int(truncatingIfNeeded: rawValue >> 32) }
+    package var segment: Int { Int(truncatingIfNeeded: rawValue >> 32) }
 
     /// Byte at which the record starts in its segment.
     @inlinable
-    public var offset: Int { Int(truncatingIfNeeded: rawValue & 0xFFFF_FFFF) }
+    package var offset: Int { Int(truncatingIfNeeded: rawValue & 0xFFFF_FFFF) }
 }

@@ -7,10 +7,10 @@
 /// A record that outlives its neighbours keeps a whole segment in memory. Its owner may `relocate` it when it `isLone`.
 ///
 /// Not thread-safe: it belongs to one node's loop.
-public final class VolatileSegments {
+package final class VolatileSegments {
     /// Bytes of an ordinary segment: a little over a MiB, so that four pieces of a quarter MiB fit with their headers.
     /// A larger record gets a segment of its own.
-    public static let segmentBytes = 1 << 20 + 4096
+    package static let segmentBytes = 1 << 20 + 4096
     /// Empty segments kept for reuse instead of being given back to the system.
     static let sparesKept = 8
     @usableFromInline static let headerBytes = 8
@@ -47,16 +47,16 @@ public final class VolatileSegments {
     private var relocationSlot: Int?
 
     /// Memory held, spare segments included, in bytes.
-    public private(set) var residentBytes = 0
+    package private(set) var residentBytes = 0
 
     /// Memory held without the spare segments, in bytes.
-    public var occupiedBytes: Int { residentBytes - spares.count * Self.segmentBytes }
+    package var occupiedBytes: Int { residentBytes - spares.count * Self.segmentBytes }
 
     /// Bytes of the records and parts of bodies that are not released yet.
-    public var liveBytes: Int { (0..<slotCount).reduce(0) { $0 + segments[$1].live } }
+    package var liveBytes: Int { (0..<slotCount).reduce(0) { $0 + segments[$1].live } }
 
     /// Empty, with one segment ready.
-    public init() {
+    package init() {
         slotCapacity = 16
         segments = .allocate(capacity: slotCapacity)
         active = 0
@@ -73,7 +73,7 @@ public final class VolatileSegments {
 
     /// Makes room for a record of `byteCount` bytes, held by one reference. The bytes are not initialised.
     @inlinable
-    public func allocate(_ byteCount: Int) -> RecordPosition {
+    package func allocate(_ byteCount: Int) -> RecordPosition {
         let size = (byteCount + Self.headerBytes + 7) & ~7
         if segments[active].used + size > segments[active].capacity { makeRoom(size) }
         let slot = active
@@ -87,14 +87,14 @@ public final class VolatileSegments {
 
     /// The record's bytes, valid until its last release.
     @inlinable
-    public func bytes(of record: RecordPosition) -> UnsafeMutableRawPointer {
+    package func bytes(of record: RecordPosition) -> UnsafeMutableRawPointer {
         // A position is valid only as long as its memory.
         segments[record.segment].base.unsafelyUnwrapped + record.offset + Self.headerBytes
     }
 
     /// Adds `count` references.
     @inlinable
-    public func retain(_ record: RecordPosition, by count: UInt32 = 1) {
+    package func retain(_ record: RecordPosition, by count: UInt32 = 1) {
         let start = bytes(of: record) - Self.headerBytes
         var header = start.load(as: Header.self)
         header.references &+= count
@@ -103,13 +103,13 @@ public final class VolatileSegments {
 
     /// How many references hold the record.
     @inlinable
-    public func references(to record: RecordPosition) -> UInt32 {
+    package func references(to record: RecordPosition) -> UInt32 {
         (bytes(of: record) - Self.headerBytes).load(as: Header.self).references
     }
 
     /// Drops one reference; with the last one the record is gone.
     @inlinable
-    public func release(_ record: RecordPosition) {
+    package func release(_ record: RecordPosition) {
         let start = bytes(of: record) - Self.headerBytes
         var header = start.load(as: Header.self)
         header.references &-= 1
@@ -139,13 +139,13 @@ public final class VolatileSegments {
     }
 
     /// Whether little else is left in the record's segment.
-    public func isLone(_ record: RecordPosition) -> Bool {
+    package func isLone(_ record: RecordPosition) -> Bool {
         let slot = record.segment
         return slot != active && slot != relocationSlot && segments[slot].live < segments[slot].capacity / 4
     }
 
     /// Copies a lone record into a segment with others, and releases the old one once. The copy has one reference.
-    public func relocate(_ record: RecordPosition) -> RecordPosition {
+    package func relocate(_ record: RecordPosition) -> RecordPosition {
         let old = bytes(of: record)
         let size = (old - Self.headerBytes).load(as: Header.self).size
         let slot = relocationSegment(for: size)

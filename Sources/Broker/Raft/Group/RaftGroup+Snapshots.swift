@@ -172,7 +172,7 @@ extension RaftGroup {
 
     /// The owner has installed the snapshot whose last piece it was given: its state machine is what the snapshot says,
     /// and that is durable.
-    public mutating func snapshotInstalled(_ mark: SnapshotMark, now: UInt64, into output: inout RaftOutput) {
+    package mutating func snapshotInstalled(_ mark: SnapshotMark, now: UInt64, into output: inout RaftOutput) {
         guard let current = incoming, current.isComplete, current.mark == mark else {
             preconditionFailure("group \(id) waits for no snapshot at \(mark.position) to be installed")
         }

@@ -76,7 +76,7 @@ public struct RaftGroup: Sendable {
     /// The highest index that is durable here, as far as the owner has said.
     public internal(set) var durableIndex: UInt64
     /// The position and the membership of the newest snapshot here.
-    public internal(set) var snapshot: SnapshotMark
+    package internal(set) var snapshot: SnapshotMark
     /// Whether an event has left something for `flush` to do.
     public internal(set) var needsFlush = false
 
@@ -156,7 +156,7 @@ public struct RaftGroup: Sendable {
     ///   - settings: Times and limits, the same for all members.
     ///   - seed: Seed of its random time-outs, different for each member.
     ///   - now: The time, in nanoseconds.
-    public init(
+    package init(
         id: UInt64, member: MemberID, stored: StoredState, upNodes: [UInt32] = [],
         settings: RaftSettings = RaftSettings(), seed: UInt64, now: UInt64
     ) {
@@ -211,7 +211,7 @@ public struct RaftGroup: Sendable {
     /// Whether this member votes.
     public var isVoter: Bool { memberships.latest.isVoter(member) }
     /// The hard state, durable or not.
-    public var hardState: HardState { HardState(term: term, vote: vote) }
+    package var hardState: HardState { HardState(term: term, vote: vote) }
 
     /// The term of the entry at an index; nil when the log does not hold it.
     public func term(at index: UInt64) -> UInt64? { log.term(at: index) }

@@ -62,7 +62,7 @@ public struct RaftWrite: Sendable {
     /// Its number, from 1, in the life of this `RaftGroup`.
     public let ticket: UInt64
     /// The new hard state, where it has changed.
-    public let hardState: HardState?
+    package let hardState: HardState?
     /// The entries replace whatever the stored log has from here on.
     public let firstIndex: UInt64
     let range: Range<Int>
@@ -102,7 +102,7 @@ public struct SnapshotPiece: Sendable {
     /// The group.
     public let group: UInt64
     /// The snapshot's position and membership.
-    public let mark: SnapshotMark
+    package let mark: SnapshotMark
     /// The offset of the piece in the snapshot; a piece at 0 replaces everything that came before.
     public let offset: UInt64
     /// Its bytes.

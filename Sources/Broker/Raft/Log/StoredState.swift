@@ -1,32 +1,32 @@
 /// A member's term and its vote in that term, which it must never forget (Raft figure 2).
-public struct HardState: Hashable, Sendable {
+package struct HardState: Hashable, Sendable {
     /// The latest term it has seen.
-    public var term: UInt64
+    package var term: UInt64
     /// Whom it voted for in that term.
-    public var vote: MemberID?
+    package var vote: MemberID?
 
     /// Makes a hard state; without arguments that of a new member.
-    public init(term: UInt64 = 0, vote: MemberID? = nil) {
+    package init(term: UInt64 = 0, vote: MemberID? = nil) {
         self.term = term
         self.vote = vote
     }
 }
 
 /// Describes a snapshot: the position up to which it replaces the log, and the membership there (Raft §7).
-public struct SnapshotMark: Hashable, Sendable {
+package struct SnapshotMark: Hashable, Sendable {
     /// The last entry that is in it.
-    public let position: LogPosition
+    package let position: LogPosition
     /// The membership at that entry.
-    public let membership: Membership
+    package let membership: Membership
 
     /// Makes one.
-    public init(position: LogPosition, membership: Membership) {
+    package init(position: LogPosition, membership: Membership) {
         self.position = position
         self.membership = membership
     }
 
     /// The beginning of a group that starts with these members: nothing has happened yet.
-    public static func beginning(_ membership: Membership) -> SnapshotMark {
+    package static func beginning(_ membership: Membership) -> SnapshotMark {
         SnapshotMark(position: LogPosition(index: 0, term: 0), membership: membership)
     }
 }
@@ -35,16 +35,16 @@ public struct SnapshotMark: Hashable, Sendable {
 ///
 /// It must hold everything that was ever reported as persisted. A member whose data is damaged or lost comes back under
 /// a new `MemberID`, as `StoredState(snapshot: .beginning(.none))`.
-public struct StoredState: Sendable {
+package struct StoredState: Sendable {
     /// The last hard state written.
-    public var hardState: HardState
+    package var hardState: HardState
     /// The newest durable snapshot, or the beginning.
-    public var snapshot: SnapshotMark
+    package var snapshot: SnapshotMark
     /// The entries of the stored log, in order. The snapshot may cover some of them.
-    public var entries: [RaftEntry]
+    package var entries: [RaftEntry]
 
     /// Makes one; a new member of a new group has nothing but the beginning.
-    public init(hardState: HardState = HardState(), snapshot: SnapshotMark, entries: [RaftEntry] = []) {
+    package init(hardState: HardState = HardState(), snapshot: SnapshotMark, entries: [RaftEntry] = []) {
         self.hardState = hardState
         self.snapshot = snapshot
         self.entries = entries
@@ -59,7 +59,7 @@ public struct StoredState: Sendable {
 
     /// The first damage in the stored log; nil if there is none. A member must not start with a damaged log, because it
     /// may have acknowledged the entries that are missing.
-    public var damage: StoredDamage? {
+    package var damage: StoredDamage? {
         guard !isReplaced else { return nil }
         var last = snapshot.position
         for entry in entries where entry.index > snapshot.position.index {
@@ -77,9 +77,9 @@ public struct StoredState: Sendable {
 }
 
 /// What is wrong with a stored log.
-public struct StoredDamage: Error, Hashable, Sendable, CustomStringConvertible {
+package struct StoredDamage: Error, Hashable, Sendable, CustomStringConvertible {
     /// What it is.
-    public enum Kind: Hashable, Sendable {
+    package enum Kind: Hashable, Sendable {
         /// Entries are missing between this position and the damaged entry.
         case gap(behind: LogPosition)
         /// The entry's term is earlier than that of the entry before it.
@@ -89,12 +89,12 @@ public struct StoredDamage: Error, Hashable, Sendable, CustomStringConvertible {
     }
 
     /// What is wrong with the entry.
-    public let kind: Kind
+    package let kind: Kind
     /// The index of the first damaged entry.
-    public let index: UInt64
+    package let index: UInt64
 
     /// Part of a sentence: "entry 7 comes behind 4".
-    public var description: String {
+    package var description: String {
         switch kind {
         case .gap(let last): "entry \(index) comes behind \(last.index)"
         case .order(let last): "entry \(index) is of an earlier term than \(last.index), \(last.term)"

@@ -112,7 +112,7 @@ public struct GroupStatus: Equatable, Sendable {
 /// A piece of a snapshot.
 public struct SnapshotChunk: Equatable, Sendable {
     /// The snapshot's position and membership.
-    public var mark: SnapshotMark
+    package var mark: SnapshotMark
     /// Where in the snapshot the bytes belong.
     public var offset: UInt64
     /// The bytes; the owner may refer to them instead, as in an entry.

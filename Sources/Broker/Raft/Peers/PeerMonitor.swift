@@ -1,16 +1,16 @@
 /// A message that one node sends to another at regular intervals, for all groups together.
-public struct Heartbeat: Hashable, Sendable {
+package struct Heartbeat: Hashable, Sendable {
     /// The node that sends it.
-    public var from: UInt32
+    package var from: UInt32
     /// The node that it is for.
-    public var to: UInt32
+    package var to: UInt32
     /// The sender's incarnation: higher after every start of the node, and never 0.
-    public var incarnation: UInt64
+    package var incarnation: UInt64
     /// The incarnation of the receiver that the sender hears; 0 when it hears nothing.
-    public var heard: UInt64
+    package var heard: UInt64
 
     /// Makes one, as an owner does that has received its parts.
-    public init(from: UInt32, to: UInt32, incarnation: UInt64, heard: UInt64) {
+    package init(from: UInt32, to: UInt32, incarnation: UInt64, heard: UInt64) {
         self.from = from
         self.to = to
         self.incarnation = incarnation
@@ -19,24 +19,24 @@ public struct Heartbeat: Hashable, Sendable {
 }
 
 /// The work that a monitor gives to its owner, who then empties this output and uses it again.
-public struct PeerOutput: Sendable {
+package struct PeerOutput: Sendable {
     /// To be sent.
-    public var heartbeats: [Heartbeat] = []
+    package var heartbeats: [Heartbeat] = []
     /// To be told to every group of the node, in this order.
-    public var events: [PeerEvent] = []
+    package var events: [PeerEvent] = []
 
     /// An empty sink.
-    public init() {}
+    package init() {}
 
     /// Empties it, and keeps the memory.
-    public mutating func removeAll() {
+    package mutating func removeAll() {
         heartbeats.removeAll(keepingCapacity: true)
         events.removeAll(keepingCapacity: true)
     }
 }
 
 /// A node has gone down or come up.
-public enum PeerEvent: Hashable, Sendable {
+package enum PeerEvent: Hashable, Sendable {
     /// The node is down, and messages that were sent to it may be lost.
     case down(node: UInt32)
     /// It hears this node and is heard.
@@ -58,7 +58,7 @@ public enum PeerEvent: Hashable, Sendable {
 /// monitor.linkReset(node, into: &output)                      // acted upon at once
 /// if monitor.nextDeadline <= now { monitor.tick(now: now, into: &output) }
 /// ```
-public struct PeerMonitor: Sendable {
+package struct PeerMonitor: Sendable {
     private struct Peer: Sendable {
         let node: UInt32
         /// The highest incarnation that was ever heard.
@@ -69,13 +69,13 @@ public struct PeerMonitor: Sendable {
     }
 
     /// This node.
-    public let node: UInt32
+    package let node: UInt32
     /// This node's incarnation.
-    public let incarnation: UInt64
+    package let incarnation: UInt64
     /// Nanoseconds between heartbeats.
-    public let interval: UInt64
+    package let interval: UInt64
     /// A peer is down after this many heartbeats of this node without a message from the peer.
-    public let patience: Int
+    package let patience: Int
     /// Sorted by node.
     private var peers: [Peer] = []
     private var nextHeartbeats: UInt64
@@ -89,7 +89,7 @@ public struct PeerMonitor: Sendable {
     ///   - interval: Nanoseconds between heartbeats.
     ///   - patience: A peer is down after this many heartbeats without a message from it.
     ///   - now: The time, in nanoseconds.
-    public init(
+    package init(
         node: UInt32, incarnation: UInt64, peers: [UInt32], interval: UInt64 = 100_000_000, patience: Int = 30,
         now: UInt64
     ) {
@@ -104,16 +104,16 @@ public struct PeerMonitor: Sendable {
     }
 
     /// When `tick` is to be called at the latest; nil without peers.
-    public var nextDeadline: UInt64? { peers.isEmpty ? nil : nextHeartbeats }
+    package var nextDeadline: UInt64? { peers.isEmpty ? nil : nextHeartbeats }
 
     /// Whether a peer is up.
-    public func isUp(_ node: UInt32) -> Bool { peers.contains { $0.node == node && $0.isUp } }
+    package func isUp(_ node: UInt32) -> Bool { peers.contains { $0.node == node && $0.isUp } }
 
     /// The nodes that are up, in order.
-    public var upNodes: [UInt32] { peers.filter(\.isUp).map(\.node) }
+    package var upNodes: [UInt32] { peers.filter(\.isUp).map(\.node) }
 
     /// A node has joined.
-    public mutating func add(_ node: UInt32, into output: inout PeerOutput) {
+    package mutating func add(_ node: UInt32, into output: inout PeerOutput) {
         guard node != self.node, !peers.contains(where: { $0.node == node }) else { return }
         peers.append(Peer(node: node))
         peers.sort { $0.node < $1.node }
@@ -121,14 +121,14 @@ public struct PeerMonitor: Sendable {
     }
 
     /// A node has left for good.
-    public mutating func remove(_ node: UInt32, into output: inout PeerOutput) {
+    package mutating func remove(_ node: UInt32, into output: inout PeerOutput) {
         guard let peer = peers.firstIndex(where: { $0.node == node }) else { return }
         setDown(peer, into: &output)
         peers.remove(at: peer)
     }
 
     /// Sends heartbeats that are due, and counts peers as down that have been silent for too long.
-    public mutating func tick(now: UInt64, into output: inout PeerOutput) {
+    package mutating func tick(now: UInt64, into output: inout PeerOutput) {
         guard now >= nextHeartbeats else { return }
         nextHeartbeats = now + interval
         for peer in peers.indices {
@@ -141,7 +141,7 @@ public struct PeerMonitor: Sendable {
     }
 
     /// Handles a heartbeat. One of an earlier incarnation, or of an unknown node, is ignored.
-    public mutating func received(_ heartbeat: Heartbeat, into output: inout PeerOutput) {
+    package mutating func received(_ heartbeat: Heartbeat, into output: inout PeerOutput) {
         guard heartbeat.to == node, heartbeat.incarnation > 0,
             let peer = peers.firstIndex(where: { $0.node == heartbeat.from }),
             heartbeat.incarnation >= peers[peer].incarnation
@@ -164,20 +164,20 @@ public struct PeerMonitor: Sendable {
 
     /// Another message has come from a node that is up. It counts like a heartbeat, so that a busy link does not look
     /// silent.
-    public mutating func heard(from node: UInt32) {
+    package mutating func heard(from node: UInt32) {
         guard let peer = peers.firstIndex(where: { $0.node == node && $0.isUp }) else { return }
         peers[peer].silence = 0
     }
 
     /// The link to a node was closed or replaced. The node counts as down, even if it has not restarted.
-    public mutating func linkReset(_ node: UInt32, into output: inout PeerOutput) {
+    package mutating func linkReset(_ node: UInt32, into output: inout PeerOutput) {
         guard let peer = peers.firstIndex(where: { $0.node == node }) else { return }
         lose(peer, into: &output)
     }
 
     /// A link to a node was opened. It gets a heartbeat at once, so that it is up after one exchange and not an
     /// interval later.
-    public mutating func linkOpened(_ node: UInt32, into output: inout PeerOutput) {
+    package mutating func linkOpened(_ node: UInt32, into output: inout PeerOutput) {
         if let peer = peers.firstIndex(where: { $0.node == node }) { send(to: peer, into: &output) }
     }
 

@@ -327,3 +327,43 @@ public struct BasicNack: MethodPayload, Hashable, Sendable {
         writer.write(UInt8((multiple ? 1 : 0) | (requeue ? 2 : 0)))
     }
 }
+
+/// `basic.publish` (AMQP 0-9-1 §1.8).
+public struct BasicPublish: MethodPayload, Hashable, Sendable {
+    /// Class 60, method 40.
+    public static let id = MethodID(classID: 60, methodID: 40)
+    /// The exchange.
+    public var exchange: String
+    /// The routing key.
+    public var routingKey: String
+    /// Return the message if no queue takes it.
+    public var mandatory: Bool
+    /// Return the message if no consumer takes it at once.
+    public var immediate: Bool
+
+    /// A method with these arguments.
+    public init(exchange: String = "", routingKey: String = "", mandatory: Bool = false, immediate: Bool = false) {
+        self.exchange = exchange
+        self.routingKey = routingKey
+        self.mandatory = mandatory
+        self.immediate = immediate
+    }
+
+    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    public init(decoding reader: inout WireReader) throws(WireError) {
+        _ = try reader.readUInt16()
+        exchange = try reader.readShortString()
+        routingKey = try reader.readShortString()
+        let bits = try reader.readUInt8()
+        mandatory = bits & 1 != 0
+        immediate = bits & 2 != 0
+    }
+
+    /// Writes the arguments behind the method id.
+    public func encodeArguments(into writer: inout WireWriter) {
+        writer.write(UInt16(0))
+        writer.writeShortString(exchange)
+        writer.writeShortString(routingKey)
+        writer.write(UInt8((mandatory ? 1 : 0) | (immediate ? 2 : 0)))
+    }
+}

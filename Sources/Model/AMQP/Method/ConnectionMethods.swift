@@ -1,20 +1,18 @@
 /// `connection.start` (AMQP 0-9-1 §1.4).
-public struct ConnectionStart: MethodPayload, Hashable, Sendable {
-    /// Class 10, method 10.
-    public static let id = MethodID(classID: 10, methodID: 10)
+package struct ConnectionStart: MethodPayload, Hashable, Sendable {
+    package static let id = MethodID(classID: 10, methodID: 10)
     /// Major version of the protocol, 0.
-    public var versionMajor: UInt8
+    package var versionMajor: UInt8
     /// Minor version of the protocol, 9.
-    public var versionMinor: UInt8
+    package var versionMinor: UInt8
     /// The server's properties: product, version, capabilities.
-    public var serverProperties: FieldTable
+    package var serverProperties: FieldTable
     /// SASL mechanisms, separated by spaces.
-    public var mechanisms: [UInt8]
+    package var mechanisms: [UInt8]
     /// Locales, separated by spaces.
-    public var locales: [UInt8]
+    package var locales: [UInt8]
 
-    /// A method with these arguments.
-    public init(
+    package init(
         versionMajor: UInt8, versionMinor: UInt8, serverProperties: FieldTable = FieldTable(),
         mechanisms: [UInt8] = [], locales: [UInt8] = []
     ) {
@@ -26,7 +24,7 @@ public struct ConnectionStart: MethodPayload, Hashable, Sendable {
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    public init(decoding reader: inout WireReader) throws(WireError) {
+    package init(decoding reader: inout WireReader) throws(WireError) {
         versionMajor = try reader.readUInt8()
         versionMinor = try reader.readUInt8()
         serverProperties = try reader.readTable()
@@ -34,8 +32,7 @@ public struct ConnectionStart: MethodPayload, Hashable, Sendable {
         locales = try reader.readLongByteArray()
     }
 
-    /// Writes the arguments behind the method id.
-    public func encodeArguments(into writer: inout WireWriter) {
+    package func encodeArguments(into writer: inout WireWriter) {
         writer.write(versionMajor)
         writer.write(versionMinor)
         writer.write(serverProperties)
@@ -45,20 +42,18 @@ public struct ConnectionStart: MethodPayload, Hashable, Sendable {
 }
 
 /// `connection.start-ok` (AMQP 0-9-1 §1.4).
-public struct ConnectionStartOK: MethodPayload, Hashable, Sendable {
-    /// Class 10, method 11.
-    public static let id = MethodID(classID: 10, methodID: 11)
+package struct ConnectionStartOK: MethodPayload, Hashable, Sendable {
+    package static let id = MethodID(classID: 10, methodID: 11)
     /// The client's properties: product, version, capabilities.
-    public var clientProperties: FieldTable
+    package var clientProperties: FieldTable
     /// The SASL mechanism chosen.
-    public var mechanism: String
+    package var mechanism: String
     /// The SASL response.
-    public var response: [UInt8]
+    package var response: [UInt8]
     /// The locale chosen.
-    public var locale: String
+    package var locale: String
 
-    /// A method with these arguments.
-    public init(
+    package init(
         clientProperties: FieldTable = FieldTable(), mechanism: String = "", response: [UInt8] = [],
         locale: String = ""
     ) {
@@ -69,15 +64,14 @@ public struct ConnectionStartOK: MethodPayload, Hashable, Sendable {
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    public init(decoding reader: inout WireReader) throws(WireError) {
+    package init(decoding reader: inout WireReader) throws(WireError) {
         clientProperties = try reader.readTable()
         mechanism = try reader.readShortString()
         response = try reader.readLongByteArray()
         locale = try reader.readShortString()
     }
 
-    /// Writes the arguments behind the method id.
-    public func encodeArguments(into writer: inout WireWriter) {
+    package func encodeArguments(into writer: inout WireWriter) {
         writer.write(clientProperties)
         writer.writeShortString(mechanism)
         writer.write(long: response)
@@ -86,78 +80,69 @@ public struct ConnectionStartOK: MethodPayload, Hashable, Sendable {
 }
 
 /// `connection.secure` (AMQP 0-9-1 §1.4).
-public struct ConnectionSecure: MethodPayload, Hashable, Sendable {
-    /// Class 10, method 20.
-    public static let id = MethodID(classID: 10, methodID: 20)
+package struct ConnectionSecure: MethodPayload, Hashable, Sendable {
+    package static let id = MethodID(classID: 10, methodID: 20)
     /// The SASL challenge.
-    public var challenge: [UInt8]
+    package var challenge: [UInt8]
 
-    /// A method with these arguments.
-    public init(challenge: [UInt8] = []) {
+    package init(challenge: [UInt8] = []) {
         self.challenge = challenge
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    public init(decoding reader: inout WireReader) throws(WireError) {
+    package init(decoding reader: inout WireReader) throws(WireError) {
         challenge = try reader.readLongByteArray()
     }
 
-    /// Writes the arguments behind the method id.
-    public func encodeArguments(into writer: inout WireWriter) {
+    package func encodeArguments(into writer: inout WireWriter) {
         writer.write(long: challenge)
     }
 }
 
 /// `connection.secure-ok` (AMQP 0-9-1 §1.4).
-public struct ConnectionSecureOK: MethodPayload, Hashable, Sendable {
-    /// Class 10, method 21.
-    public static let id = MethodID(classID: 10, methodID: 21)
+package struct ConnectionSecureOK: MethodPayload, Hashable, Sendable {
+    package static let id = MethodID(classID: 10, methodID: 21)
     /// The SASL response.
-    public var response: [UInt8]
+    package var response: [UInt8]
 
-    /// A method with these arguments.
-    public init(response: [UInt8] = []) {
+    package init(response: [UInt8] = []) {
         self.response = response
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    public init(decoding reader: inout WireReader) throws(WireError) {
+    package init(decoding reader: inout WireReader) throws(WireError) {
         response = try reader.readLongByteArray()
     }
 
-    /// Writes the arguments behind the method id.
-    public func encodeArguments(into writer: inout WireWriter) {
+    package func encodeArguments(into writer: inout WireWriter) {
         writer.write(long: response)
     }
 }
 
 /// `connection.tune` (AMQP 0-9-1 §1.4).
-public struct ConnectionTune: MethodPayload, Hashable, Sendable {
-    /// Class 10, method 30.
-    public static let id = MethodID(classID: 10, methodID: 30)
+package struct ConnectionTune: MethodPayload, Hashable, Sendable {
+    package static let id = MethodID(classID: 10, methodID: 30)
     /// Most channels; 0 means no limit.
-    public var channelMax: UInt16
+    package var channelMax: UInt16
     /// Largest frame in octets; 0 means no limit.
-    public var frameMax: UInt32
+    package var frameMax: UInt32
     /// Seconds between heartbeats; 0 means none.
-    public var heartbeat: UInt16
+    package var heartbeat: UInt16
 
-    /// A method with these arguments.
-    public init(channelMax: UInt16 = 0, frameMax: UInt32 = 0, heartbeat: UInt16 = 0) {
+    package init(channelMax: UInt16 = 0, frameMax: UInt32 = 0, heartbeat: UInt16 = 0) {
         self.channelMax = channelMax
         self.frameMax = frameMax
         self.heartbeat = heartbeat
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    public init(decoding reader: inout WireReader) throws(WireError) {
+    package init(decoding reader: inout WireReader) throws(WireError) {
         channelMax = try reader.readUInt16()
         frameMax = try reader.readUInt32()
         heartbeat = try reader.readUInt16()
     }
 
-    /// Writes the arguments behind the method id.
-    public func encodeArguments(into writer: inout WireWriter) {
+    package func encodeArguments(into writer: inout WireWriter) {
         writer.write(channelMax)
         writer.write(frameMax)
         writer.write(heartbeat)
@@ -165,32 +150,29 @@ public struct ConnectionTune: MethodPayload, Hashable, Sendable {
 }
 
 /// `connection.tune-ok` (AMQP 0-9-1 §1.4).
-public struct ConnectionTuneOK: MethodPayload, Hashable, Sendable {
-    /// Class 10, method 31.
-    public static let id = MethodID(classID: 10, methodID: 31)
+package struct ConnectionTuneOK: MethodPayload, Hashable, Sendable {
+    package static let id = MethodID(classID: 10, methodID: 31)
     /// Most channels; 0 means no limit.
-    public var channelMax: UInt16
+    package var channelMax: UInt16
     /// Largest frame in octets; 0 means no limit.
-    public var frameMax: UInt32
+    package var frameMax: UInt32
     /// Seconds between heartbeats; 0 means none.
-    public var heartbeat: UInt16
+    package var heartbeat: UInt16
 
-    /// A method with these arguments.
-    public init(channelMax: UInt16 = 0, frameMax: UInt32 = 0, heartbeat: UInt16 = 0) {
+    package init(channelMax: UInt16 = 0, frameMax: UInt32 = 0, heartbeat: UInt16 = 0) {
         self.channelMax = channelMax
         self.frameMax = frameMax
         self.heartbeat = heartbeat
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    public init(decoding reader: inout WireReader) throws(WireError) {
+    package init(decoding reader: inout WireReader) throws(WireError) {
         channelMax = try reader.readUInt16()
         frameMax = try reader.readUInt32()
         heartbeat = try reader.readUInt16()
     }
 
-    /// Writes the arguments behind the method id.
-    public func encodeArguments(into writer: inout WireWriter) {
+    package func encodeArguments(into writer: inout WireWriter) {
         writer.write(channelMax)
         writer.write(frameMax)
         writer.write(heartbeat)
@@ -198,26 +180,23 @@ public struct ConnectionTuneOK: MethodPayload, Hashable, Sendable {
 }
 
 /// `connection.open` (AMQP 0-9-1 §1.4).
-public struct ConnectionOpen: MethodPayload, Hashable, Sendable {
-    /// Class 10, method 40.
-    public static let id = MethodID(classID: 10, methodID: 40)
+package struct ConnectionOpen: MethodPayload, Hashable, Sendable {
+    package static let id = MethodID(classID: 10, methodID: 40)
     /// The virtual host.
-    public var virtualHost: String
+    package var virtualHost: String
 
-    /// A method with these arguments.
-    public init(virtualHost: String = "") {
+    package init(virtualHost: String = "") {
         self.virtualHost = virtualHost
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    public init(decoding reader: inout WireReader) throws(WireError) {
+    package init(decoding reader: inout WireReader) throws(WireError) {
         virtualHost = try reader.readShortString()
         _ = try reader.readShortBytes()
         _ = try reader.readUInt8()
     }
 
-    /// Writes the arguments behind the method id.
-    public func encodeArguments(into writer: inout WireWriter) {
+    package func encodeArguments(into writer: inout WireWriter) {
         writer.writeShortString(virtualHost)
         writer.write(UInt8(0))
         writer.write(UInt8(0))
@@ -225,39 +204,34 @@ public struct ConnectionOpen: MethodPayload, Hashable, Sendable {
 }
 
 /// `connection.open-ok` (AMQP 0-9-1 §1.4).
-public struct ConnectionOpenOK: MethodPayload, Hashable, Sendable {
-    /// Class 10, method 41.
-    public static let id = MethodID(classID: 10, methodID: 41)
+package struct ConnectionOpenOK: MethodPayload, Hashable, Sendable {
+    package static let id = MethodID(classID: 10, methodID: 41)
 
-    /// A method with these arguments.
-    public init() {}
+    package init() {}
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    public init(decoding reader: inout WireReader) throws(WireError) {
+    package init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readShortBytes()
     }
 
-    /// Writes the arguments behind the method id.
-    public func encodeArguments(into writer: inout WireWriter) {
+    package func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt8(0))
     }
 }
 
 /// `connection.close` (AMQP 0-9-1 §1.4).
-public struct ConnectionClose: MethodPayload, Hashable, Sendable {
-    /// Class 10, method 50.
-    public static let id = MethodID(classID: 10, methodID: 50)
+package struct ConnectionClose: MethodPayload, Hashable, Sendable {
+    package static let id = MethodID(classID: 10, methodID: 50)
     /// Reply code.
-    public var replyCode: UInt16
+    package var replyCode: UInt16
     /// Reply text.
-    public var replyText: String
+    package var replyText: String
     /// Class of the method that failed, or 0.
-    public var classID: UInt16
+    package var classID: UInt16
     /// Method that failed, or 0.
-    public var methodID: UInt16
+    package var methodID: UInt16
 
-    /// A method with these arguments.
-    public init(replyCode: UInt16 = 0, replyText: String = "", classID: UInt16 = 0, methodID: UInt16 = 0) {
+    package init(replyCode: UInt16 = 0, replyText: String = "", classID: UInt16 = 0, methodID: UInt16 = 0) {
         self.replyCode = replyCode
         self.replyText = replyText
         self.classID = classID
@@ -265,15 +239,14 @@ public struct ConnectionClose: MethodPayload, Hashable, Sendable {
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    public init(decoding reader: inout WireReader) throws(WireError) {
+    package init(decoding reader: inout WireReader) throws(WireError) {
         replyCode = try reader.readUInt16()
         replyText = try reader.readShortString()
         classID = try reader.readUInt16()
         methodID = try reader.readUInt16()
     }
 
-    /// Writes the arguments behind the method id.
-    public func encodeArguments(into writer: inout WireWriter) {
+    package func encodeArguments(into writer: inout WireWriter) {
         writer.write(replyCode)
         writer.writeShortString(replyText)
         writer.write(classID)
@@ -282,79 +255,67 @@ public struct ConnectionClose: MethodPayload, Hashable, Sendable {
 }
 
 /// `connection.close-ok` (AMQP 0-9-1 §1.4).
-public struct ConnectionCloseOK: EmptyMethod, Hashable, Sendable {
-    /// Class 10, method 51.
-    public static let id = MethodID(classID: 10, methodID: 51)
+package struct ConnectionCloseOK: EmptyMethod, Hashable, Sendable {
+    package static let id = MethodID(classID: 10, methodID: 51)
 
-    /// The method has no arguments.
-    public init() {}
+    package init() {}
 }
 
 /// `connection.blocked` (AMQP 0-9-1 §1.4).
-public struct ConnectionBlocked: MethodPayload, Hashable, Sendable {
-    /// Class 10, method 60.
-    public static let id = MethodID(classID: 10, methodID: 60)
+package struct ConnectionBlocked: MethodPayload, Hashable, Sendable {
+    package static let id = MethodID(classID: 10, methodID: 60)
     /// Why.
-    public var reason: String
+    package var reason: String
 
-    /// A method with these arguments.
-    public init(reason: String = "") {
+    package init(reason: String = "") {
         self.reason = reason
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    public init(decoding reader: inout WireReader) throws(WireError) {
+    package init(decoding reader: inout WireReader) throws(WireError) {
         reason = try reader.readShortString()
     }
 
-    /// Writes the arguments behind the method id.
-    public func encodeArguments(into writer: inout WireWriter) {
+    package func encodeArguments(into writer: inout WireWriter) {
         writer.writeShortString(reason)
     }
 }
 
 /// `connection.unblocked` (AMQP 0-9-1 §1.4).
-public struct ConnectionUnblocked: EmptyMethod, Hashable, Sendable {
-    /// Class 10, method 61.
-    public static let id = MethodID(classID: 10, methodID: 61)
+package struct ConnectionUnblocked: EmptyMethod, Hashable, Sendable {
+    package static let id = MethodID(classID: 10, methodID: 61)
 
-    /// The method has no arguments.
-    public init() {}
+    package init() {}
 }
 
 /// `connection.update-secret` (AMQP 0-9-1 §1.4).
-public struct ConnectionUpdateSecret: MethodPayload, Hashable, Sendable {
-    /// Class 10, method 70.
-    public static let id = MethodID(classID: 10, methodID: 70)
+package struct ConnectionUpdateSecret: MethodPayload, Hashable, Sendable {
+    package static let id = MethodID(classID: 10, methodID: 70)
     /// The new secret.
-    public var newSecret: [UInt8]
+    package var newSecret: [UInt8]
     /// Why.
-    public var reason: String
+    package var reason: String
 
-    /// A method with these arguments.
-    public init(newSecret: [UInt8] = [], reason: String = "") {
+    package init(newSecret: [UInt8] = [], reason: String = "") {
         self.newSecret = newSecret
         self.reason = reason
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    public init(decoding reader: inout WireReader) throws(WireError) {
+    package init(decoding reader: inout WireReader) throws(WireError) {
         newSecret = try reader.readLongByteArray()
         reason = try reader.readShortString()
     }
 
-    /// Writes the arguments behind the method id.
-    public func encodeArguments(into writer: inout WireWriter) {
+    package func encodeArguments(into writer: inout WireWriter) {
         writer.write(long: newSecret)
         writer.writeShortString(reason)
     }
 }
 
 /// `connection.update-secret-ok` (AMQP 0-9-1 §1.4).
-public struct ConnectionUpdateSecretOK: EmptyMethod, Hashable, Sendable {
-    /// Class 10, method 71.
-    public static let id = MethodID(classID: 10, methodID: 71)
+package struct ConnectionUpdateSecretOK: EmptyMethod, Hashable, Sendable {
+    package static let id = MethodID(classID: 10, methodID: 71)
 
-    /// The method has no arguments.
-    public init() {}
+    package init() {}
 }

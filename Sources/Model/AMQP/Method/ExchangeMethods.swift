@@ -1,26 +1,22 @@
 /// `exchange.declare` (AMQP 0-9-1 §1.6).
-public struct ExchangeDeclare: MethodPayload, Hashable, Sendable {
-    /// Class 40, method 10.
-    public static let id = MethodID(classID: 40, methodID: 10)
-    /// The exchange.
-    public var exchange: String
+package struct ExchangeDeclare: MethodPayload, Hashable, Sendable {
+    package static let id = MethodID(classID: 40, methodID: 10)
+    package var exchange: String
     /// The exchange type.
-    public var type: String
+    package var type: String
     /// Only check that it exists.
-    public var passive: Bool
+    package var passive: Bool
     /// Survives a restart.
-    public var durable: Bool
+    package var durable: Bool
     /// Delete the exchange once its last binding is removed.
-    public var autoDelete: Bool
+    package var autoDelete: Bool
     /// Takes messages from other exchanges only.
-    public var `internal`: Bool
+    package var `internal`: Bool
     /// No reply is wanted.
-    public var noWait: Bool
-    /// Optional arguments.
-    public var arguments: FieldTable
+    package var noWait: Bool
+    package var arguments: FieldTable
 
-    /// A method with these arguments.
-    public init(
+    package init(
         exchange: String = "", type: String = "", passive: Bool = false, durable: Bool = false,
         autoDelete: Bool = false, `internal`: Bool = false, noWait: Bool = false, arguments: FieldTable = FieldTable()
     ) {
@@ -35,7 +31,7 @@ public struct ExchangeDeclare: MethodPayload, Hashable, Sendable {
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    public init(decoding reader: inout WireReader) throws(WireError) {
+    package init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readUInt16()
         exchange = try reader.readShortString()
         type = try reader.readShortString()
@@ -48,8 +44,7 @@ public struct ExchangeDeclare: MethodPayload, Hashable, Sendable {
         arguments = try reader.readTable()
     }
 
-    /// Writes the arguments behind the method id.
-    public func encodeArguments(into writer: inout WireWriter) {
+    package func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt16(0))
         writer.writeShortString(exchange)
         writer.writeShortString(type)
@@ -62,34 +57,29 @@ public struct ExchangeDeclare: MethodPayload, Hashable, Sendable {
 }
 
 /// `exchange.declare-ok` (AMQP 0-9-1 §1.6).
-public struct ExchangeDeclareOK: EmptyMethod, Hashable, Sendable {
-    /// Class 40, method 11.
-    public static let id = MethodID(classID: 40, methodID: 11)
+package struct ExchangeDeclareOK: EmptyMethod, Hashable, Sendable {
+    package static let id = MethodID(classID: 40, methodID: 11)
 
-    /// The method has no arguments.
-    public init() {}
+    package init() {}
 }
 
 /// `exchange.delete` (AMQP 0-9-1 §1.6).
-public struct ExchangeDelete: MethodPayload, Hashable, Sendable {
-    /// Class 40, method 20.
-    public static let id = MethodID(classID: 40, methodID: 20)
-    /// The exchange.
-    public var exchange: String
+package struct ExchangeDelete: MethodPayload, Hashable, Sendable {
+    package static let id = MethodID(classID: 40, methodID: 20)
+    package var exchange: String
     /// Only if it has no bindings.
-    public var ifUnused: Bool
+    package var ifUnused: Bool
     /// No reply is wanted.
-    public var noWait: Bool
+    package var noWait: Bool
 
-    /// A method with these arguments.
-    public init(exchange: String = "", ifUnused: Bool = false, noWait: Bool = false) {
+    package init(exchange: String = "", ifUnused: Bool = false, noWait: Bool = false) {
         self.exchange = exchange
         self.ifUnused = ifUnused
         self.noWait = noWait
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    public init(decoding reader: inout WireReader) throws(WireError) {
+    package init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readUInt16()
         exchange = try reader.readShortString()
         let bits = try reader.readUInt8()
@@ -97,8 +87,7 @@ public struct ExchangeDelete: MethodPayload, Hashable, Sendable {
         noWait = bits & 2 != 0
     }
 
-    /// Writes the arguments behind the method id.
-    public func encodeArguments(into writer: inout WireWriter) {
+    package func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt16(0))
         writer.writeShortString(exchange)
         writer.write(UInt8((ifUnused ? 1 : 0) | (noWait ? 2 : 0)))
@@ -106,31 +95,26 @@ public struct ExchangeDelete: MethodPayload, Hashable, Sendable {
 }
 
 /// `exchange.delete-ok` (AMQP 0-9-1 §1.6).
-public struct ExchangeDeleteOK: EmptyMethod, Hashable, Sendable {
-    /// Class 40, method 21.
-    public static let id = MethodID(classID: 40, methodID: 21)
+package struct ExchangeDeleteOK: EmptyMethod, Hashable, Sendable {
+    package static let id = MethodID(classID: 40, methodID: 21)
 
-    /// The method has no arguments.
-    public init() {}
+    package init() {}
 }
 
 /// `exchange.bind` (AMQP 0-9-1 §1.6).
-public struct ExchangeBind: MethodPayload, Hashable, Sendable {
-    /// Class 40, method 30.
-    public static let id = MethodID(classID: 40, methodID: 30)
+package struct ExchangeBind: MethodPayload, Hashable, Sendable {
+    package static let id = MethodID(classID: 40, methodID: 30)
     /// The exchange that receives.
-    public var destination: String
+    package var destination: String
     /// The exchange that sends.
-    public var source: String
+    package var source: String
     /// The routing key.
-    public var routingKey: String
+    package var routingKey: String
     /// No reply is wanted.
-    public var noWait: Bool
-    /// Optional arguments.
-    public var arguments: FieldTable
+    package var noWait: Bool
+    package var arguments: FieldTable
 
-    /// A method with these arguments.
-    public init(
+    package init(
         destination: String = "", source: String = "", routingKey: String = "", noWait: Bool = false,
         arguments: FieldTable = FieldTable()
     ) {
@@ -142,7 +126,7 @@ public struct ExchangeBind: MethodPayload, Hashable, Sendable {
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    public init(decoding reader: inout WireReader) throws(WireError) {
+    package init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readUInt16()
         destination = try reader.readShortString()
         source = try reader.readShortString()
@@ -152,8 +136,7 @@ public struct ExchangeBind: MethodPayload, Hashable, Sendable {
         arguments = try reader.readTable()
     }
 
-    /// Writes the arguments behind the method id.
-    public func encodeArguments(into writer: inout WireWriter) {
+    package func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt16(0))
         writer.writeShortString(destination)
         writer.writeShortString(source)
@@ -164,31 +147,26 @@ public struct ExchangeBind: MethodPayload, Hashable, Sendable {
 }
 
 /// `exchange.bind-ok` (AMQP 0-9-1 §1.6).
-public struct ExchangeBindOK: EmptyMethod, Hashable, Sendable {
-    /// Class 40, method 31.
-    public static let id = MethodID(classID: 40, methodID: 31)
+package struct ExchangeBindOK: EmptyMethod, Hashable, Sendable {
+    package static let id = MethodID(classID: 40, methodID: 31)
 
-    /// The method has no arguments.
-    public init() {}
+    package init() {}
 }
 
 /// `exchange.unbind` (AMQP 0-9-1 §1.6).
-public struct ExchangeUnbind: MethodPayload, Hashable, Sendable {
-    /// Class 40, method 40.
-    public static let id = MethodID(classID: 40, methodID: 40)
+package struct ExchangeUnbind: MethodPayload, Hashable, Sendable {
+    package static let id = MethodID(classID: 40, methodID: 40)
     /// The exchange that receives.
-    public var destination: String
+    package var destination: String
     /// The exchange that sends.
-    public var source: String
+    package var source: String
     /// The routing key.
-    public var routingKey: String
+    package var routingKey: String
     /// No reply is wanted.
-    public var noWait: Bool
-    /// Optional arguments.
-    public var arguments: FieldTable
+    package var noWait: Bool
+    package var arguments: FieldTable
 
-    /// A method with these arguments.
-    public init(
+    package init(
         destination: String = "", source: String = "", routingKey: String = "", noWait: Bool = false,
         arguments: FieldTable = FieldTable()
     ) {
@@ -200,7 +178,7 @@ public struct ExchangeUnbind: MethodPayload, Hashable, Sendable {
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    public init(decoding reader: inout WireReader) throws(WireError) {
+    package init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readUInt16()
         destination = try reader.readShortString()
         source = try reader.readShortString()
@@ -210,8 +188,7 @@ public struct ExchangeUnbind: MethodPayload, Hashable, Sendable {
         arguments = try reader.readTable()
     }
 
-    /// Writes the arguments behind the method id.
-    public func encodeArguments(into writer: inout WireWriter) {
+    package func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt16(0))
         writer.writeShortString(destination)
         writer.writeShortString(source)
@@ -222,10 +199,8 @@ public struct ExchangeUnbind: MethodPayload, Hashable, Sendable {
 }
 
 /// `exchange.unbind-ok` (AMQP 0-9-1 §1.6).
-public struct ExchangeUnbindOK: EmptyMethod, Hashable, Sendable {
-    /// Class 40, method 51.
-    public static let id = MethodID(classID: 40, methodID: 51)
+package struct ExchangeUnbindOK: EmptyMethod, Hashable, Sendable {
+    package static let id = MethodID(classID: 40, methodID: 51)
 
-    /// The method has no arguments.
-    public init() {}
+    package init() {}
 }

@@ -1,5 +1,5 @@
 /// Any method of AMQP 0-9-1 with RabbitMQ's extensions.
-public enum Method: Hashable, Sendable {
+package enum Method: Hashable, Sendable {
     /// `connection.start`.
     case connectionStart(ConnectionStart)
     /// `connection.start-ok`.
@@ -131,7 +131,7 @@ public enum Method: Hashable, Sendable {
 
     /// Reads a method frame's payload. Arguments must end where the payload does.
     /// - Throws: If the method is unknown, or its arguments are malformed.
-    public static func decode(_ payload: UnsafeRawBufferPointer) throws(MethodError) -> Method {
+    package static func decode(_ payload: UnsafeRawBufferPointer) throws(MethodError) -> Method {
         var reader = WireReader(payload)
         guard let word = try? reader.readUInt32() else { throw .malformed(MethodID(rawValue: 0), .truncated) }
         let id = MethodID(rawValue: word)
@@ -214,7 +214,7 @@ public enum Method: Hashable, Sendable {
     }
 
     /// The arguments, whatever the method.
-    public var payload: any MethodPayload {
+    package var payload: any MethodPayload {
         switch self {
         case .connectionStart(let payload): payload
         case .connectionStartOK(let payload): payload
@@ -284,8 +284,8 @@ public enum Method: Hashable, Sendable {
     }
 
     /// Class and method id.
-    public var id: MethodID { type(of: payload).id }
+    package var id: MethodID { type(of: payload).id }
 
     /// Writes a method frame's payload: ids, then arguments.
-    public func encode(into writer: inout WireWriter) { payload.encode(into: &writer) }
+    package func encode(into writer: inout WireWriter) { payload.encode(into: &writer) }
 }

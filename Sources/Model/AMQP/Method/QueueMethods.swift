@@ -1,24 +1,20 @@
 /// `queue.declare` (AMQP 0-9-1 §1.7).
-public struct QueueDeclare: MethodPayload, Hashable, Sendable {
-    /// Class 50, method 10.
-    public static let id = MethodID(classID: 50, methodID: 10)
-    /// The queue.
-    public var queue: String
+package struct QueueDeclare: MethodPayload, Hashable, Sendable {
+    package static let id = MethodID(classID: 50, methodID: 10)
+    package var queue: String
     /// Only check that it exists.
-    public var passive: Bool
+    package var passive: Bool
     /// Survives a restart.
-    public var durable: Bool
+    package var durable: Bool
     /// Only this connection may use the queue.
-    public var exclusive: Bool
+    package var exclusive: Bool
     /// Delete the queue once its last consumer is gone.
-    public var autoDelete: Bool
+    package var autoDelete: Bool
     /// No reply is wanted.
-    public var noWait: Bool
-    /// Optional arguments.
-    public var arguments: FieldTable
+    package var noWait: Bool
+    package var arguments: FieldTable
 
-    /// A method with these arguments.
-    public init(
+    package init(
         queue: String = "", passive: Bool = false, durable: Bool = false, exclusive: Bool = false,
         autoDelete: Bool = false, noWait: Bool = false, arguments: FieldTable = FieldTable()
     ) {
@@ -32,7 +28,7 @@ public struct QueueDeclare: MethodPayload, Hashable, Sendable {
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    public init(decoding reader: inout WireReader) throws(WireError) {
+    package init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readUInt16()
         queue = try reader.readShortString()
         let bits = try reader.readUInt8()
@@ -44,8 +40,7 @@ public struct QueueDeclare: MethodPayload, Hashable, Sendable {
         arguments = try reader.readTable()
     }
 
-    /// Writes the arguments behind the method id.
-    public func encodeArguments(into writer: inout WireWriter) {
+    package func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt16(0))
         writer.writeShortString(queue)
         writer.write(
@@ -56,32 +51,28 @@ public struct QueueDeclare: MethodPayload, Hashable, Sendable {
 }
 
 /// `queue.declare-ok` (AMQP 0-9-1 §1.7).
-public struct QueueDeclareOK: MethodPayload, Hashable, Sendable {
-    /// Class 50, method 11.
-    public static let id = MethodID(classID: 50, methodID: 11)
-    /// The queue.
-    public var queue: String
+package struct QueueDeclareOK: MethodPayload, Hashable, Sendable {
+    package static let id = MethodID(classID: 50, methodID: 11)
+    package var queue: String
     /// How many messages.
-    public var messageCount: UInt32
+    package var messageCount: UInt32
     /// How many consumers.
-    public var consumerCount: UInt32
+    package var consumerCount: UInt32
 
-    /// A method with these arguments.
-    public init(queue: String = "", messageCount: UInt32 = 0, consumerCount: UInt32 = 0) {
+    package init(queue: String = "", messageCount: UInt32 = 0, consumerCount: UInt32 = 0) {
         self.queue = queue
         self.messageCount = messageCount
         self.consumerCount = consumerCount
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    public init(decoding reader: inout WireReader) throws(WireError) {
+    package init(decoding reader: inout WireReader) throws(WireError) {
         queue = try reader.readShortString()
         messageCount = try reader.readUInt32()
         consumerCount = try reader.readUInt32()
     }
 
-    /// Writes the arguments behind the method id.
-    public func encodeArguments(into writer: inout WireWriter) {
+    package func encodeArguments(into writer: inout WireWriter) {
         writer.writeShortString(queue)
         writer.write(messageCount)
         writer.write(consumerCount)
@@ -89,22 +80,17 @@ public struct QueueDeclareOK: MethodPayload, Hashable, Sendable {
 }
 
 /// `queue.bind` (AMQP 0-9-1 §1.7).
-public struct QueueBind: MethodPayload, Hashable, Sendable {
-    /// Class 50, method 20.
-    public static let id = MethodID(classID: 50, methodID: 20)
-    /// The queue.
-    public var queue: String
-    /// The exchange.
-    public var exchange: String
+package struct QueueBind: MethodPayload, Hashable, Sendable {
+    package static let id = MethodID(classID: 50, methodID: 20)
+    package var queue: String
+    package var exchange: String
     /// The routing key.
-    public var routingKey: String
+    package var routingKey: String
     /// No reply is wanted.
-    public var noWait: Bool
-    /// Optional arguments.
-    public var arguments: FieldTable
+    package var noWait: Bool
+    package var arguments: FieldTable
 
-    /// A method with these arguments.
-    public init(
+    package init(
         queue: String = "", exchange: String = "", routingKey: String = "", noWait: Bool = false,
         arguments: FieldTable = FieldTable()
     ) {
@@ -116,7 +102,7 @@ public struct QueueBind: MethodPayload, Hashable, Sendable {
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    public init(decoding reader: inout WireReader) throws(WireError) {
+    package init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readUInt16()
         queue = try reader.readShortString()
         exchange = try reader.readShortString()
@@ -126,8 +112,7 @@ public struct QueueBind: MethodPayload, Hashable, Sendable {
         arguments = try reader.readTable()
     }
 
-    /// Writes the arguments behind the method id.
-    public func encodeArguments(into writer: inout WireWriter) {
+    package func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt16(0))
         writer.writeShortString(queue)
         writer.writeShortString(exchange)
@@ -138,39 +123,33 @@ public struct QueueBind: MethodPayload, Hashable, Sendable {
 }
 
 /// `queue.bind-ok` (AMQP 0-9-1 §1.7).
-public struct QueueBindOK: EmptyMethod, Hashable, Sendable {
-    /// Class 50, method 21.
-    public static let id = MethodID(classID: 50, methodID: 21)
+package struct QueueBindOK: EmptyMethod, Hashable, Sendable {
+    package static let id = MethodID(classID: 50, methodID: 21)
 
-    /// The method has no arguments.
-    public init() {}
+    package init() {}
 }
 
 /// `queue.purge` (AMQP 0-9-1 §1.7).
-public struct QueuePurge: MethodPayload, Hashable, Sendable {
-    /// Class 50, method 30.
-    public static let id = MethodID(classID: 50, methodID: 30)
-    /// The queue.
-    public var queue: String
+package struct QueuePurge: MethodPayload, Hashable, Sendable {
+    package static let id = MethodID(classID: 50, methodID: 30)
+    package var queue: String
     /// No reply is wanted.
-    public var noWait: Bool
+    package var noWait: Bool
 
-    /// A method with these arguments.
-    public init(queue: String = "", noWait: Bool = false) {
+    package init(queue: String = "", noWait: Bool = false) {
         self.queue = queue
         self.noWait = noWait
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    public init(decoding reader: inout WireReader) throws(WireError) {
+    package init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readUInt16()
         queue = try reader.readShortString()
         let bits = try reader.readUInt8()
         noWait = bits & 1 != 0
     }
 
-    /// Writes the arguments behind the method id.
-    public func encodeArguments(into writer: inout WireWriter) {
+    package func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt16(0))
         writer.writeShortString(queue)
         writer.write(UInt8(noWait ? 1 : 0))
@@ -178,43 +157,37 @@ public struct QueuePurge: MethodPayload, Hashable, Sendable {
 }
 
 /// `queue.purge-ok` (AMQP 0-9-1 §1.7).
-public struct QueuePurgeOK: MethodPayload, Hashable, Sendable {
-    /// Class 50, method 31.
-    public static let id = MethodID(classID: 50, methodID: 31)
+package struct QueuePurgeOK: MethodPayload, Hashable, Sendable {
+    package static let id = MethodID(classID: 50, methodID: 31)
     /// How many messages.
-    public var messageCount: UInt32
+    package var messageCount: UInt32
 
-    /// A method with these arguments.
-    public init(messageCount: UInt32 = 0) {
+    package init(messageCount: UInt32 = 0) {
         self.messageCount = messageCount
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    public init(decoding reader: inout WireReader) throws(WireError) {
+    package init(decoding reader: inout WireReader) throws(WireError) {
         messageCount = try reader.readUInt32()
     }
 
-    /// Writes the arguments behind the method id.
-    public func encodeArguments(into writer: inout WireWriter) {
+    package func encodeArguments(into writer: inout WireWriter) {
         writer.write(messageCount)
     }
 }
 
 /// `queue.delete` (AMQP 0-9-1 §1.7).
-public struct QueueDelete: MethodPayload, Hashable, Sendable {
-    /// Class 50, method 40.
-    public static let id = MethodID(classID: 50, methodID: 40)
-    /// The queue.
-    public var queue: String
+package struct QueueDelete: MethodPayload, Hashable, Sendable {
+    package static let id = MethodID(classID: 50, methodID: 40)
+    package var queue: String
     /// Only if it has no consumers.
-    public var ifUnused: Bool
+    package var ifUnused: Bool
     /// Only if it has no messages.
-    public var ifEmpty: Bool
+    package var ifEmpty: Bool
     /// No reply is wanted.
-    public var noWait: Bool
+    package var noWait: Bool
 
-    /// A method with these arguments.
-    public init(queue: String = "", ifUnused: Bool = false, ifEmpty: Bool = false, noWait: Bool = false) {
+    package init(queue: String = "", ifUnused: Bool = false, ifEmpty: Bool = false, noWait: Bool = false) {
         self.queue = queue
         self.ifUnused = ifUnused
         self.ifEmpty = ifEmpty
@@ -222,7 +195,7 @@ public struct QueueDelete: MethodPayload, Hashable, Sendable {
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    public init(decoding reader: inout WireReader) throws(WireError) {
+    package init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readUInt16()
         queue = try reader.readShortString()
         let bits = try reader.readUInt8()
@@ -231,8 +204,7 @@ public struct QueueDelete: MethodPayload, Hashable, Sendable {
         noWait = bits & 4 != 0
     }
 
-    /// Writes the arguments behind the method id.
-    public func encodeArguments(into writer: inout WireWriter) {
+    package func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt16(0))
         writer.writeShortString(queue)
         writer.write(UInt8((ifUnused ? 1 : 0) | (ifEmpty ? 2 : 0) | (noWait ? 4 : 0)))
@@ -240,43 +212,35 @@ public struct QueueDelete: MethodPayload, Hashable, Sendable {
 }
 
 /// `queue.delete-ok` (AMQP 0-9-1 §1.7).
-public struct QueueDeleteOK: MethodPayload, Hashable, Sendable {
-    /// Class 50, method 41.
-    public static let id = MethodID(classID: 50, methodID: 41)
+package struct QueueDeleteOK: MethodPayload, Hashable, Sendable {
+    package static let id = MethodID(classID: 50, methodID: 41)
     /// How many messages.
-    public var messageCount: UInt32
+    package var messageCount: UInt32
 
-    /// A method with these arguments.
-    public init(messageCount: UInt32 = 0) {
+    package init(messageCount: UInt32 = 0) {
         self.messageCount = messageCount
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    public init(decoding reader: inout WireReader) throws(WireError) {
+    package init(decoding reader: inout WireReader) throws(WireError) {
         messageCount = try reader.readUInt32()
     }
 
-    /// Writes the arguments behind the method id.
-    public func encodeArguments(into writer: inout WireWriter) {
+    package func encodeArguments(into writer: inout WireWriter) {
         writer.write(messageCount)
     }
 }
 
 /// `queue.unbind` (AMQP 0-9-1 §1.7).
-public struct QueueUnbind: MethodPayload, Hashable, Sendable {
-    /// Class 50, method 50.
-    public static let id = MethodID(classID: 50, methodID: 50)
-    /// The queue.
-    public var queue: String
-    /// The exchange.
-    public var exchange: String
+package struct QueueUnbind: MethodPayload, Hashable, Sendable {
+    package static let id = MethodID(classID: 50, methodID: 50)
+    package var queue: String
+    package var exchange: String
     /// The routing key.
-    public var routingKey: String
-    /// Optional arguments.
-    public var arguments: FieldTable
+    package var routingKey: String
+    package var arguments: FieldTable
 
-    /// A method with these arguments.
-    public init(
+    package init(
         queue: String = "", exchange: String = "", routingKey: String = "", arguments: FieldTable = FieldTable()
     ) {
         self.queue = queue
@@ -286,7 +250,7 @@ public struct QueueUnbind: MethodPayload, Hashable, Sendable {
     }
 
     /// - Throws: If the arguments behind the method id are cut short or malformed.
-    public init(decoding reader: inout WireReader) throws(WireError) {
+    package init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readUInt16()
         queue = try reader.readShortString()
         exchange = try reader.readShortString()
@@ -294,8 +258,7 @@ public struct QueueUnbind: MethodPayload, Hashable, Sendable {
         arguments = try reader.readTable()
     }
 
-    /// Writes the arguments behind the method id.
-    public func encodeArguments(into writer: inout WireWriter) {
+    package func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt16(0))
         writer.writeShortString(queue)
         writer.writeShortString(exchange)
@@ -305,10 +268,8 @@ public struct QueueUnbind: MethodPayload, Hashable, Sendable {
 }
 
 /// `queue.unbind-ok` (AMQP 0-9-1 §1.7).
-public struct QueueUnbindOK: EmptyMethod, Hashable, Sendable {
-    /// Class 50, method 51.
-    public static let id = MethodID(classID: 50, methodID: 51)
+package struct QueueUnbindOK: EmptyMethod, Hashable, Sendable {
+    package static let id = MethodID(classID: 50, methodID: 51)
 
-    /// The method has no arguments.
-    public init() {}
+    package init() {}
 }
