@@ -46,10 +46,11 @@ extension MonitorCore {
             let due = counting.list.dueRows(onScreen: focus.rows, isPaused: poller.isPaused)
             if !due.isEmpty { actions += poller.askOnce(.rows, .rows(due), at: now) }
         }
-        if capabilities.keepsHistory, focus.chart != askedChart, !poller.isPaused, !poller.precautions.recounts,
+        let isDue = focus.chart != askedChart || chartRetry.map { $0 <= now } == true
+        if capabilities.keepsHistory, isDue, !poller.isPaused, !poller.precautions.recounts,
             !poller.isAsking(.keptSamples)
         {
-            askedChart = focus.chart
+            (askedChart, chartRetry) = (focus.chart, now + .seconds(30))
             if let chart = focus.chart { actions += poller.askOnce(.keptSamples, .keptSamples(of: chart), at: now) }
         }
         return actions
@@ -123,6 +124,7 @@ extension Query {
         Query(subject) { call throws(EndpointError) -> [KeptSample] in
             try await (call.endpoint as? any HistoryKeeping)?.keptSamples(of: subject) ?? []
         } keep: { core, samples, now in
+            core.chartRetry = nil
             core.state.history.record(kept: samples, of: subject, at: now)
         }
     }
