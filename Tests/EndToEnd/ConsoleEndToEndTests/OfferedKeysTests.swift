@@ -103,17 +103,17 @@ private struct Walk {
     /// Presses all keys for a client. Closing ends the client, so each place gets a new one.
     private mutating func visitClients(_ panel: PanelID) async throws {
         try await declare("classic")
-        var closed: Set<String> = []
+
         for place in [KeyScope.detail(panel), .panel(panel)] {
             // Only these clients subscribe: RabbitMQ lists the consumer of a closed connection for a while.
             let held = panel == .consumers ? 1 : 0
-            let (client, _) = try await Clients.hold(held, of: "walk.classic", prefetch: 1, at: uri)
+            let (client, holder) = try await Clients.hold(held, of: "walk.classic", prefetch: 1, at: uri)
             defer { client.kill() }
             await headless.run(panel.name)
-            // Until RabbitMQ knows a consumer's channel, the consumer is named after its queue.
+            // RabbitMQ may still list the clients before this one.
             func newClient(in state: ConsoleState) -> String? {
                 state.objects(in: panel).map(\.id.name).first {
-                    !closed.contains($0) && !$0.hasSuffix(" on walk.classic")
+                    $0.contains(":\(holder.port) -> ")
                 }
             }
             try await headless.wait(for: "a client") { newClient(in: $0) != nil }
@@ -122,7 +122,7 @@ private struct Walk {
                 try await go(to: name, in: panel, place)
                 try await press(action, on: name)
             }
-            closed.formUnion(headless.state.objects(in: panel).map(\.id.name))
+
         }
     }
 

@@ -10,6 +10,8 @@ public enum Clients {
         public let held: Int
         /// How many of these were flagged redelivered.
         public let redelivered: Int
+        /// The client's own port, which is in the name of its connection.
+        public let port: Int
     }
 
     /// Declares a queue with amqp-declare-queue.

@@ -2,7 +2,7 @@
 
     hold.py --uri URI --queue NAME [--prefetch N] [--count N]
 
-Waits until `count` messages are held, prints what there is — {"ready": …, "held": …, "redelivered": …} — and holds
+Waits until `count` messages are held, prints what there is — {"ready": …, "held": …, "redelivered": …, "port": …} — and holds
 them until standard input closes. With `--count 0` it only looks at the queue, which must exist.
 """
 
@@ -33,7 +33,8 @@ def main():
     while len(held) < arguments.count:
         connection.process_data_events(time_limit=POLL_SECONDS)
     ready = channel.queue_declare(arguments.queue, passive=True).method.message_count
-    print(json.dumps({"ready": ready, "held": len(held), "redelivered": sum(held)}), flush=True)
+    port = connection._impl._transport._sock.getsockname()[1]
+    print(json.dumps({"ready": ready, "held": len(held), "redelivered": sum(held), "port": port}), flush=True)
     while not select.select([sys.stdin], [], [], 0)[0]:
         connection.process_data_events(time_limit=POLL_SECONDS)
 
