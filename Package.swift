@@ -21,7 +21,7 @@ let themes: [Resource] = ["dark", "light", "high-contrast", "colour-blind-safe",
 let program = Target.executableTarget(
     name: "warren",
     dependencies: dependencies([
-        "AMQPClient", "AMQPServer", "Audit", "Auth", "Changes", "Config", "ConsoleApp", "ConsoleKit", "Diagnosis",
+        "AMQPClient", "AMQPServer", "Audit", "Auth", "Basics", "Changes", "Config", "ConsoleApp", "Diagnosis",
         "DrillModel", "Drills", "Engine", "Journal", "Load", "LocalCluster", "ManagementClient", "ManagementModel",
         "ManagementServer", "Messages", "MessagesModel", "Monitor", "POSIX", "Proxy", "Recording", "Remote", "Reports",
         "ServerTLS", "Terminal", "CWarrenMalloc", "ArgumentParser", "Logging",
@@ -55,7 +55,7 @@ let console: [Target] = [
         ], flags: small),
     // Tables, charts and forms. It imports no model, so it can know no panel and no queue.
     module("Console/ConsoleKit", ["Basics", "Pattern", "Terminal"]),
-    module("Console/Terminal", ["POSIX", "CWarrenNcurses"]),
+    module("Console/Terminal", ["Basics", "POSIX", "CWarrenNcurses"]),
 ]
 
 /// What Warren knows of a broker.
@@ -68,11 +68,9 @@ let insight: [Target] = [
         ["Basics", "Diagnosis", "DrillModel", "ManagementModel", "Monitor", "POSIX", "CWarrenZlib"], flags: small),
     module(
         "Insight/Changes",
-        [
-            "Audit", "Basics", "Config", "Diagnosis", "ManagementModel", "MessagesModel", "Monitor", "POSIX",
-            "Terminal", "Topology",
-        ], flags: small),
-    module("Insight/Monitor", ["Diagnosis", "DrillModel", "ManagementModel", "Pattern"]),
+        ["Audit", "Basics", "Config", "Diagnosis", "ManagementModel", "MessagesModel", "Monitor", "POSIX", "Topology"],
+        flags: small),
+    module("Insight/Monitor", ["Basics", "Diagnosis", "DrillModel", "ManagementModel", "Pattern"]),
     module("Insight/Diagnosis", ["Basics", "ManagementModel", "Topology"], flags: small),
     module("Insight/Audit", ["Basics", "DrillModel", "ManagementModel", "Pattern", "Topology"], flags: small),
 ]
@@ -118,8 +116,8 @@ let broker: [Target] = [
     module(
         "Broker/LocalCluster",
         [
-            "AMQPServer", "Engine", "Journal", "ManagementModel", "ManagementServer", "POSIX", "ServerTLS", "Logging",
-            "NIOCore", "NIOPosix",
+            "AMQPServer", "Basics", "Engine", "Journal", "ManagementModel", "ManagementServer", "POSIX", "ServerTLS",
+            "Logging", "NIOCore", "NIOPosix",
         ]),
     module(
         "Broker/ManagementServer",
@@ -149,7 +147,7 @@ let broker: [Target] = [
 let model: [Target] = [
     module("Model/MessagesModel", ["AMQP", "Basics", "ManagementModel", "Topology", "CWarrenZlib"]),
     module("Model/DrillModel", ["ManagementModel"]),
-    module("Model/Topology", ["ManagementModel"]),
+    module("Model/Topology", ["Basics", "ManagementModel"]),
     module("Model/ManagementModel", ["Basics", "Pattern"]),
     module("Model/AMQP", ["Basics"]),
 ]

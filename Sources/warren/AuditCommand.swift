@@ -1,12 +1,12 @@
 import ArgumentParser
 import Foundation
 import WarrenAudit
+import WarrenBasics
 import WarrenChanges
 import WarrenConfig
 import WarrenEngine
 import WarrenManagementModel
 import WarrenRemote
-import WarrenTerminal
 
 /// `warren audit`: the paths on which a broker can lose messages.
 struct AuditCommand: AsyncParsableCommand {
@@ -25,7 +25,7 @@ struct AuditCommand: AsyncParsableCommand {
             \(EndpointOptions.localBroker). The console's \
             :audit and :upgrade panels show the same findings and have keys to fix them.
 
-            Exit codes: 0 no finding reaches the --fail-on level, 1 one does or part of the broker was not audited, \
+            Exit codes: 0 no findings at the --fail-on level, 1 such findings or an incomplete audit, \
             69 unreachable, 77 not permitted.
             """)
 
@@ -76,7 +76,9 @@ struct AuditCommand: AsyncParsableCommand {
 
     func run() async throws {
         if listRules {
-            for rule in Rule.allCases { print("\(TextWidth.padRight(rule.rawValue, 28))  \(rule.summary)") }
+            for rule in Rule.allCases {
+                print(rule.rawValue.padding(toLength: 30, withPad: " ", startingAt: 0) + rule.summary)
+            }
             return
         }
         if let goal = upgradeTo.flatMap(Release.init) { return try await printChecklist(for: goal) }

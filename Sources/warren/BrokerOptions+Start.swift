@@ -75,7 +75,7 @@ extension BrokerOptions {
     private static func progress() -> @Sendable (DataDirectory.Progress) -> Void {
         let begin = ContinuousClock.now
         return { progress in
-            guard ContinuousClock.now - begin > .seconds(1) else { return }
+            guard progress.total > 0, ContinuousClock.now - begin > .seconds(1) else { return }
             say("reading segment \(progress.segments) of \(progress.total) …")
         }
     }

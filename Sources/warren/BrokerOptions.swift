@@ -7,12 +7,11 @@ import WarrenJournal
 import WarrenLocalCluster
 import WarrenManagementModel
 import WarrenManagementServer
-import WarrenTerminal
 
 /// The options of every command that starts a broker.
 struct BrokerOptions: ParsableArguments {
     @Option(
-        help: "Number of nodes, 1 to 7. Several form a cluster in this process, which requires a majority to be up.")
+        help: "Number of nodes, 1 to 7. Two or more form an in-process cluster that needs a majority to be up.")
     var nodes: Int?
 
     @Flag(help: "Allow users on this machine to crash, pause and cut off cluster nodes.")

@@ -1,5 +1,6 @@
 import ArgumentParser
 import Foundation
+import WarrenBasics
 import WarrenChanges
 import WarrenConfig
 import WarrenDiagnosis
@@ -7,7 +8,6 @@ import WarrenManagementModel
 import WarrenMonitor
 import WarrenRemote
 import WarrenReports
-import WarrenTerminal
 
 /// `warren check`: the console's diagnosis, for cron, CI and scripts.
 struct CheckCommand: AsyncParsableCommand {

@@ -22,7 +22,7 @@ struct ConsoleCommand: AsyncParsableCommand, ConsoleHost {
             The login comes from --user and --password-file, or from WARREN_USER and WARREN_PASSWORD. The default \
             is guest/guest. If the password is missing or wrong, Warren prompts for it.
 
-            Exit codes: 0 done, 1 the answer is no, 2 usage, 69 endpoint unreachable, 77 not permitted.
+            Exit codes: 0 done, 1 negative result, 2 usage, 69 endpoint unreachable, 77 not permitted.
             """, shouldDisplay: false)
 
     @Argument(help: EndpointOptions.addressHelp) var addresses: [String] = []

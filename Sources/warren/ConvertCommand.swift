@@ -1,5 +1,6 @@
 import ArgumentParser
 import Foundation
+import WarrenBasics
 import WarrenChanges
 import WarrenConfig
 import WarrenManagementClient
@@ -7,7 +8,6 @@ import WarrenManagementModel
 import WarrenMessages
 import WarrenMessagesModel
 import WarrenRemote
-import WarrenTerminal
 
 extension MessagesCommand {
     /// `warren messages convert`.

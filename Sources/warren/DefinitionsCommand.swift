@@ -1,10 +1,10 @@
 import ArgumentParser
 import Foundation
+import WarrenBasics
 import WarrenChanges
 import WarrenConfig
 import WarrenManagementClient
 import WarrenManagementModel
-import WarrenTerminal
 
 /// `warren definitions`: exports, compares and imports definitions, for scripts.
 struct DefinitionsCommand: ParsableCommand {

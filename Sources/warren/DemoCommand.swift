@@ -44,7 +44,8 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost {
             let conflict = try await ConsoleSession.beforeScreen(isEphemeral: false, workload.conflict)
         {
             try await running.stop()
-            throw Failure("--data \(folder) does not fit this demo: \(conflict). Use an empty directory", .usage)
+            throw Failure(
+                "--data \(folder) is not compatible with this demo: \(conflict). Use an empty directory", .usage)
         }
         for policy in DemoWorkload.policies { try await running.endpoint.setPolicy(policy) }
         running.countClients { workload.counts }

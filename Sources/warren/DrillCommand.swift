@@ -1,6 +1,7 @@
 import ArgumentParser
 import Foundation
 import WarrenAMQPClient
+import WarrenBasics
 import WarrenChanges
 import WarrenDrillModel
 import WarrenDrills

@@ -4,7 +4,6 @@ import WarrenConfig
 import WarrenManagementClient
 import WarrenManagementModel
 import WarrenRemote
-import WarrenTerminal
 
 /// The options that name a remote broker.
 struct EndpointOptions: ParsableArguments {
@@ -24,7 +23,7 @@ struct EndpointOptions: ParsableArguments {
     @Option(help: ArgumentHelp("A broker saved in config.yaml; :context adds one.", valueName: "name"))
     var context: String?
 
-    @Option(help: ArgumentHelp("Only this virtual host; by default the context's.", valueName: "name"))
+    @Option(help: ArgumentHelp("Only this vhost; defaults to the context's vhost.", valueName: "name"))
     var vhost: String?
 
     @OptionGroup var login: LoginOptions

@@ -2,7 +2,6 @@ import Foundation
 import Logging
 import WarrenChanges
 import WarrenLocalCluster
-import WarrenTerminal
 
 extension EventLog {
     /// The log of brokers in the console's own process, beside the action log. Nil if the file cannot be written: the
@@ -11,7 +10,7 @@ extension EventLog {
         let folder = ActionLog.standard(environment: ProcessInfo.processInfo.environment).file
             .deletingLastPathComponent()
         do {
-            return EventLog(.info, to: try openFile("console.log", in: folder), printable: \.visible)
+            return EventLog(.info, to: try openFile("console.log", in: folder))
         } catch {
             Main.standardError("warren: logging is disabled: \(error)")
             return nil

@@ -1,6 +1,7 @@
 import ArgumentParser
 import CWarrenMalloc
 import Foundation
+import WarrenBasics
 import WarrenPOSIX
 import WarrenTerminal
 

@@ -1,6 +1,7 @@
 import ArgumentParser
 import Foundation
 import Synchronization
+import WarrenBasics
 import WarrenChanges
 import WarrenConfig
 import WarrenManagementClient
@@ -8,7 +9,6 @@ import WarrenManagementModel
 import WarrenMessages
 import WarrenMessagesModel
 import WarrenRemote
-import WarrenTerminal
 
 /// `warren messages`: saves, restores and moves the messages of a queue, for scripts.
 struct MessagesCommand: ParsableCommand {
@@ -92,7 +92,8 @@ struct MessagesCommand: ParsableCommand {
         @Option(
             help: ArgumentHelp(
                 "The target queue. Use CONTEXT:QUEUE for a queue on another broker.",
-                discussion: "Write :a:b for a queue a:b on this broker.", valueName: "[context:]queue"))
+                discussion: "If a queue on this broker has a colon in its name, such as a:b, write :a:b.",
+                valueName: "[context:]queue"))
         var to: String?
         @Flag(help: "Send each message back to the queue in which it failed, instead of --to.") var toOrigin = false
         @Option(

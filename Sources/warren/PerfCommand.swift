@@ -1,11 +1,11 @@
 import ArgumentParser
 import Foundation
 import WarrenAMQPClient
+import WarrenBasics
 import WarrenLoad
 import WarrenManagementClient
 import WarrenMessages
 import WarrenProxy
-import WarrenTerminal
 
 /// `warren perf`: load on one broker, or on several side by side.
 struct PerfCommand: AsyncParsableCommand {
@@ -107,7 +107,7 @@ struct PerfCommand: AsyncParsableCommand {
     func validate() throws {
         if let problem = plan.problem { throw ValidationError(problem) }
         if !(1...1000).contains(rounds) { throw ValidationError("--rounds \(rounds): use 1 to 1000") }
-        if serverPIDs.count > uris.count { throw ValidationError("--server-pid is given more often than --uri") }
+        if serverPIDs.count > uris.count { throw ValidationError("there are more --server-pid than --uri options") }
     }
 
     func run() async throws {

@@ -77,7 +77,7 @@ struct ReplayCommand: AsyncParsableCommand, ConsoleHost {
             }
         }
         guard Screen.isAvailable, !report else {
-            return print(recording.report(utcOffset: settings.utcOffset, printable: \.visible))
+            return print(recording.report(utcOffset: settings.utcOffset))
         }
         try await ConsoleSession.onScreen { try recording.replay(settings: settings) }
     }

@@ -5,7 +5,6 @@ import WarrenAMQPServer
 import WarrenJournal
 import WarrenLocalCluster
 import WarrenManagementServer
-import WarrenTerminal
 
 /// `warren serve`: the broker without the console.
 struct ServeCommand: AsyncParsableCommand {
@@ -47,7 +46,7 @@ struct ServeCommand: AsyncParsableCommand {
 
     func run() async throws {
         let signals = StopSignals()
-        let log = EventLog(logLevel.level, to: .standardError, printable: \.visible)
+        let log = EventLog(logLevel.level, to: .standardError)
         defer { log.finish() }
         let tls = try broker.tls.load(log)
         let reloading = tls.map { ReloadSignal($0, log: log) }

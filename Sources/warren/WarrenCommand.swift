@@ -1,6 +1,6 @@
 import ArgumentParser
+import WarrenBasics
 import WarrenConfig
-import WarrenConsoleKit
 import WarrenEngine
 
 /// `warren`: the list of subcommands. It has the options of the console, so that they may stand before a subcommand.

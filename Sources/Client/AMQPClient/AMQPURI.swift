@@ -67,7 +67,7 @@ package struct AMQPURI: Hashable, Sendable, CustomStringConvertible {
     package init(_ text: String, user: String = "guest", password: String = "guest") throws(ClientError) {
         guard let url = URLComponents(string: text), let scheme = url.scheme, scheme == "amqp" || scheme == "amqps",
             var host = url.host, !host.isEmpty
-        else { throw .badURI("it is not amqp://user:password@host:port/vhost") }
+        else { throw .badURI("expected amqp://user:password@host:port/vhost") }
         if host.hasPrefix("["), host.hasSuffix("]") { host = String(host.dropFirst().dropLast()) }
         let port = url.port ?? (scheme == "amqps" ? 5671 : 5672)
         guard (1...65535).contains(port) else { throw .badURI("\(port) is not a port") }

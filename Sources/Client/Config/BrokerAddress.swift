@@ -49,7 +49,7 @@ extension BrokerAddress {
                     + "try \(host):\(scheme == "amqp" ? Self.httpPort : Self.httpsPort)")
         }
         guard scheme == nil || scheme == "http" || scheme == "https" else {
-            throw Invalid(description: "a management address begins with https:// or http://, or with its host")
+            throw Invalid(description: "a management address starts with https://, http:// or a host name")
         }
         let authority = rest.prefix { !"/?#".contains($0) }
         guard scheme == nil else {
@@ -68,7 +68,7 @@ extension BrokerAddress {
         guard text.dropFirst(authority.count).allSatisfy({ $0 == "/" }) else {
             throw Invalid(
                 description:
-                    "a path requires a full URL, such as https://\(authority)/rabbitmq; otherwise use only \(authority)"
+                    "an address with a path must be a full URL, such as https://\(authority)/rabbitmq; otherwise use only \(authority)"
             )
         }
         if let port, Self.amqpPorts.contains(port) {

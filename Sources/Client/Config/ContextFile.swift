@@ -151,7 +151,7 @@ private struct ContextReader {
         if let node = given["tunnel_command"], context.tunnelPorts.awaited.isEmpty {
             throw yaml.error(
                 node, path + ".tunnel_command",
-                "with a tunnel the address must be the tunnel's port on this machine, such as http://localhost:15673")
+                "with a tunnel, the address must point to the tunnel's local port, such as http://localhost:15673")
         }
         return context
     }

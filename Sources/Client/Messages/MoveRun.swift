@@ -168,7 +168,7 @@ final class MoveRun: @unchecked Sendable {
         switch order.target {
         // LavinMQ also returns a message that a full queue refuses.
         case .queue(let name): end(because: "the queue '\(name)' is gone or full, or its bindings have changed")
-        case .origin: end(because: "a queue that messages go back to is gone or full, or its bindings have changed")
+        case .origin: end(because: "one of the origin queues is gone or full, or its bindings have changed")
         default: end(because: "a returned message does not match any that was sent")
         }
     }

@@ -1,5 +1,5 @@
 import Foundation
-import WarrenTerminal
+import WarrenBasics
 
 extension Encodable {
     /// The value as indented JSON that is safe to print on a terminal.
@@ -11,7 +11,7 @@ extension Encodable {
         for scalar in String(decoding: try encoder.encode(self), as: UTF8.self).unicodeScalars {
             // The encoder leaves control characters beyond ASCII as they are. Names of the broker may contain them, and
             // terminals obey them.
-            if scalar.value >= 0x7F, !String(scalar).visible.unicodeScalars.elementsEqual([scalar]) {
+            if scalar.value >= 0x7F, scalar.visible != scalar {
                 text += scalar.utf16.map { String(format: "\\u%04x", $0) }.joined()
             } else {
                 text.unicodeScalars.append(scalar)

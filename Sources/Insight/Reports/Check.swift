@@ -116,8 +116,7 @@ package struct Check {
 
     private func json(_ line: Verdict.Line) -> JSONValue {
         let problem = line.problem
-        var seen: Set<BrokerObject> = []
-        let objects = line.problems.flatMap(\.objects).filter { seen.insert($0).inserted }.map {
+        let objects = line.problems.flatMap(\.objects).uniqued().map {
             JSONValue.object(["type": .string($0.type.rawValue), "vhost": .string($0.vhost), "name": .string($0.name)])
         }
         let mutedUntil = muting.end(of: problem)

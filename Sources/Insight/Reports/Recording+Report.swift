@@ -11,8 +11,8 @@ extension Recording {
     /// - Parameters:
     ///   - utcOffset: How far the reader's clock is ahead of UTC.
     ///   - printable: Replaces the control characters in a text from the broker.
-    package func report(utcOffset: Duration, printable: @escaping (String) -> String) -> String {
-        Report(recording: self, offset: utcOffset, printable: printable, last: past.state(at: past.moments.count - 1))
+    package func report(utcOffset: Duration) -> String {
+        Report(recording: self, offset: utcOffset, last: past.state(at: past.moments.count - 1))
             .text
     }
 }
@@ -20,7 +20,7 @@ extension Recording {
 private struct Report {
     let recording: Recording
     let offset: Duration
-    let printable: (String) -> String
+
     let last: MonitorState
 
     private var moments: [Moment] { recording.past.moments }
@@ -141,7 +141,7 @@ private struct Report {
     private func clock(logged time: Double) -> String { clock(log.wallClock(at: time)) }
 
     private func escaped(_ text: String) -> String {
-        printable(text).map { "\\|<[*`".contains($0) ? "\\\($0)" : String($0) }.joined()
+        text.visible.map { "\\|<[*`".contains($0) ? "\\\($0)" : String($0) }.joined()
     }
 
     private func table(_ heads: [String], _ rows: [[String]], otherwise: String = "Nothing.") -> String {

@@ -117,7 +117,7 @@ package struct MoveNotice: Hashable, Sendable {
         warnings += StayReason.allCases.compactMap { reason in staying[reason].map { reason.clause(count: $0) + "." } }
         if redirected > 0 {
             warnings.append(
-                "\(redirected.counting("message")) cannot keep the same routing keys, and will go to other queues than "
+                "\(redirected.counting("message")) cannot keep the same routing keys, and will go to different queues than "
                     + "before if dead-lettered.")
         }
         if newKey > 0 {
@@ -148,7 +148,7 @@ package struct MoveNotice: Hashable, Sendable {
             if plan.target?.nameMayRedirectDeadLetters(of: queue) == true {
                 warnings.append(
                     "\(queue.queue.name) dead-letters by routing key. A message that cannot keep its key will go to "
-                        + "other queues than before if it is dead-lettered.")
+                        + "different queues if it is dead-lettered.")
             }
         }
         details.append(
@@ -173,7 +173,7 @@ extension StayReason {
         case .unselected: "\(count.grouped) excluded by the filter"
         case .foreignUser: stay + "\(their) user-id belongs to another user"
         case .unroutable: stay + "no queue takes \(them) at the target"
-        case .noOrigin: stay + "\(their) headers do not name exactly one other queue that exists"
+        case .noOrigin: stay + "\(their) headers do not identify a single existing origin queue"
         case .deadLetterRoute: stay + "\(their) routing key would change, and a rejection would then drop \(them)"
         case .unannouncedRisk:
             stay
@@ -208,7 +208,7 @@ extension Hazard {
             return "Held messages can expire: one that is older than the TTL of \(ttl.asDuration) when it is put back "
                 + "is \(fate)."
         case .overflow:
-            return "If the queue reaches its length limit meanwhile, messages are \(fate) when these are put back."
+            return "If the queue reaches its length limit meanwhile, putting these back causes messages to be \(fate)."
         case .deletion:
             return "If its last consumer leaves, the broker deletes this queue with the held messages."
         case .unknownSetting, .unknownRelease: return sentence(whenAddedTo: queue)

@@ -114,7 +114,7 @@ package struct MovePlan: Sendable {
         guard let queue = targetQueue else { return nil }
         if capacity(of: queue) != nil { return "a shovel would not stop at the limit of \(queue.queue.name)" }
         if queue.deadLettersByKey {
-            return "a shovel would replace the routing key, by which \(queue.queue.name) routes its dead letters"
+            return "a shovel would replace the routing key that \(queue.queue.name) uses to route dead letters"
         }
         let needsCopy = order.safetyCopies != nil && MoveNotice(self).foreseesCopy
         return needsCopy ? "a shovel cannot make the safety copy; turn it off to continue without one" : nil

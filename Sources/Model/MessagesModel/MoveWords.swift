@@ -78,7 +78,7 @@ extension MoveTally {
         if unsure > 0 { parts.append("up to \(unsure.grouped) may be duplicated") }
         parts += atRisk.map(\.clause)
         if let problem { parts.append(problem) }
-        if let nextLine { parts.append("the same restore resumes at line \(nextLine)") }
+        if let nextLine { parts.append("rerun the restore to resume at line \(nextLine)") }
         if moved == 0, !isEstimate, parts.count == 1 {
             parts.append(
                 order.isRestore

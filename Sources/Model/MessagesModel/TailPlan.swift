@@ -121,7 +121,8 @@ package struct TailPlan: Hashable, Sendable {
     private static func widest(_ key: String, _ exchange: ExchangeInfo, isBound: Bool) throws(EndpointError) -> Binding
     {
         if let alternate = exchange.alternateExchange {
-            throw refused("it would take unroutable messages from the alternate exchange; tail \(alternate) for them")
+            throw refused(
+                "it would divert unroutable messages from the alternate exchange; tail \(alternate) to see them")
         }
         if exchange.autoDelete == true, !isBound {
             throw refused("the exchange is auto-delete and has no bindings, so ending the tail would delete it")

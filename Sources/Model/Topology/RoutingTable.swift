@@ -1,3 +1,4 @@
+import WarrenBasics
 package import WarrenManagementModel
 
 /// The exchanges, bindings and queue names of a broker or of a definitions file: all that is needed to find a ``Route``.
@@ -37,7 +38,6 @@ package struct RoutingTable: Sendable {
     /// bindings gets its messages through the default exchange, by its name.
     package func keys(into queue: QueueID) -> [String?] {
         guard let bindings = bindingsToQueue[queue] else { return [queue.name] }
-        var seen: Set<String?> = []
-        return bindings.map { exchanges[$0.sourceID]?.onlyKey(of: $0) }.filter { seen.insert($0).inserted }
+        return bindings.map { exchanges[$0.sourceID]?.onlyKey(of: $0) }.uniqued()
     }
 }

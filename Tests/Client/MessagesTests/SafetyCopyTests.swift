@@ -179,7 +179,7 @@ struct SafetyCopyTests {
                 tally.moved == 1
                     && tally.problem?.hasPrefix("line 2 was saved from another queue, old in vhost other") == true)
             file.savedVhost = nil
-            #expect(try await warnings() == [], "the same restore resumes at line 2")
+            #expect(try await warnings() == [], "rerun the restore to resume at line 2")
             #expect(try await broker.move(order()).moved == 1)
             #expect(try await warnings().first?.hasPrefix("This file was already restored to old in vhost /") == true)
         }

@@ -173,7 +173,7 @@ struct SendingBackTests {
             try await broker.bind("named", to: "dlx", "billing")
             try await broker.publish(to: "shop", key: "order.paid")
             try await broker.rejectAll("billing")
-            #expect(try await broker.noticeOfSendingBack().warnings.first?.contains("go to other queues") == true)
+            #expect(try await broker.noticeOfSendingBack().warnings.first?.contains("go to different queues") == true)
             _ = try await broker.sendBack()
             try await broker.rejectAll("billing")
             #expect(try await [broker.ready("dead"), broker.ready("named")] == [0, 1])

@@ -10,7 +10,7 @@ extension ObjectList {
 
 private func lines(_ items: some Sequence<Int>, _ columns: [Column<Int>], in area: Rect) throws -> [String] {
     var canvas = Canvas(Size(columns: 20, rows: 6), theme: try ThemeLibrary.builtIn()[0])
-    Table(columns).draw(items, in: area, selected: 0, &canvas)
+    Table(columns, longestCells: []).draw(items, in: area, selected: 0, &canvas)
     return (0..<6).map { canvas.frame.line($0) }
 }
 
@@ -18,7 +18,7 @@ private func lines(_ items: some Sequence<Int>, _ columns: [Column<Int>], in are
 func oneColumn() throws {
     let column = Column<Int>.count("TEN/s", 6, 0, "ten times") { $0 == 0 ? nil : $0 * 10 }.field("tens")
     let area = Rect(column: 0, row: 0, columns: 20, rows: 3)
-    #expect(try lines([2_845, 0], [column], in: area).prefix(3) == ["  TEN/s", "> 28.4k", "      –"])
+    #expect(try lines([2_845, 0], [column], in: area).prefix(3) == ["     TEN/s", ">    28.4k", "         –"])
     #expect(column.sorted([0, 3, 20, 1], descending: true) == [20, 3, 1, 0])
     #expect(column.sorted([0, 3, 20, 1], descending: false) == [1, 3, 20, 0])
     for name in ["tens", "ten/s", "ten"] {

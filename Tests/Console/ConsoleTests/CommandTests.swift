@@ -180,7 +180,7 @@ func commandElsewhere() throws {
     _ = state.press(":purge".map(Key.character) + [.enter])
     #expect(
         state.status?.text
-            == ":purge works in Overview, Queues, One queue, Problems, One problem, or with a name after it.")
+            == ":purge works in Overview, Queues, One queue, Problems, One problem, or when followed by a name.")
     #expect(state.dialog == nil)
     state = try Fixture.console(panel: .exchanges)
     _ = state.press(":declare".map(Key.character) + [.enter])

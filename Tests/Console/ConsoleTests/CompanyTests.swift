@@ -106,7 +106,7 @@ struct CompanyTests {
 
     @Test(
         "after one key the filter follows the typing, finds what is shown, and knows *",
-        arguments: [("billing-prod", 20), ("billing.*.dlq", 4), ("quorum", 12)])
+        arguments: [("billing-prod", 20), ("bill*-prod", 20), ("billing.*.dlq", 4), ("quorum", 12)])
     func filter(text: String, count: Int) throws {
         var state = try Company.console(usual, .queues)
         state.enter(text: "/" + text)

@@ -228,5 +228,5 @@ import WarrenMessagesModel
 @Test("the help of the column HEALTH names every state")
 func healthHelp() throws {
     let meaning = try #require(ContextRows.columns.first { $0.title == "HEALTH" }).meaning
-    #expect(["no tunnel", "no login", "waiting", "answers if"].allSatisfy(meaning.contains))
+    #expect(["no tunnel", "no login", "waiting", "'answers' if"].allSatisfy(meaning.contains))
 }

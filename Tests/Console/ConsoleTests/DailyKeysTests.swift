@@ -255,7 +255,7 @@ func travelling() throws {
     _ = state.press([","])
     #expect(ready() == 28_001 && state.status?.text == "No older data")
     _ = state.press(["p"])
-    #expect(state.dialog == nil && state.status?.text.contains("old data is shown") == true)
+    #expect(state.dialog == nil && state.status?.text.contains("you are viewing past data") == true)
     _ = state.press(["."])
     #expect(ready() == 28_002)
     let newest = Fixture.monitor { monitor in

@@ -131,7 +131,7 @@ struct ActionCheck {
             _ = press()
             #expect(
                 state.status?.text.contains(
-                    action == .takeAll ? "more messages than the browser has read" : "no file is open") == true)
+                    action == .takeAll ? "messages that the browser has not read" : "no file is open") == true)
         case .addContext:
             _ = press()
             #expect((state.dialog as? Form)?.title == "Add a context")

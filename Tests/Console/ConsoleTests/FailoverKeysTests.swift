@@ -214,7 +214,7 @@ func faultMenu() throws {
     "whoever slows or cuts a link is told what clients will notice",
     arguments: [
         ("5", .slow, "Confirms that need both nodes take 50 ms longer each way."),
-        ("1", .cut, "Clients of either node may not reach the queues"),
+        ("1", .cut, "Clients on either node may be unable to reach"),
     ] as [(Key, LinkFault, String)])
 func faultyLink(key: Key, kind: LinkFault, sentence: String) throws {
     var state = try FailoverFixture.console(now: 9_750)
@@ -360,7 +360,7 @@ func lossLineOfSeveral() throws {
     timeline.events.append(FailoverFixture.event(3, .leaderLost, "warren2", queue: "invoices"))
     next.clusterLog.merge(timeline)
     _ = state.update(.monitor(next), at: next.time)
-    #expect(state.lines[22] == " ! orders.eu and 1 more of the watched queues lost their leaders: press 7")
+    #expect(state.lines[22] == " ! orders.eu and 1 other watched queue lost their leaders: press 7")
 }
 
 @Test("the menu of a node that is down begins at what can be done to it")

@@ -93,7 +93,7 @@ func filtering() throws {
     var state = try consoleOnLargeBroker()
     #expect(lists(state.press(["/", "o", "r", "d"])) == [])
     #expect(state.queues.rows.map(\.ref.name) == ["orders.eu", "orders.us", "orders.eu.de.retail.dead-letter"])
-    #expect(state.lines[2].contains("3 of 9 loaded match"))
+    #expect(state.lines[2].contains("3 of 9 loaded rows match"))
     let request = try #require(lists(state.press([.enter])).last)
     #expect(request.nameFilter == "ord" && !request.usesRegex && request.page == 1)
     #expect(state.lines[2].contains("with \"ord\""))

@@ -74,7 +74,7 @@ struct LossTests {
         #expect(state.alarms == ["queue-full old.invoices"] && state.lines[0].contains("1 muted"))
         #expect(
             state.verdict.muted.map(\.problem.sentence) == [
-                "invoices: full at 50,000 messages: drops its oldest and loses 119/s."
+                "invoices: full at 50,000 messages: drops its oldest messages at 119/s."
             ])
     }
 }

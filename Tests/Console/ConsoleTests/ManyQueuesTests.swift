@@ -14,7 +14,8 @@ struct CountingRig {
     }
     var source = QueueCounts.Source.prometheus(nodes: ["rabbit@mq-1"])
     var missing: [QueueCounts.Missing] = []
-    var kept: [KeptSample] = []
+    /// Nil for a broker that fails to give them.
+    var kept: [KeptSample]? = []
     var problems = ProblemLog()
     /// Every request so far.
     var asked: [Poller.Request] = []
@@ -107,7 +108,7 @@ struct CountingRig {
             let wanted = Set(parameters as? [QueueID] ?? [])
             let found = queues.filter { wanted.contains($0.id) }
             return .success(RowsRead(queues: found, gone: wanted.subtracting(found.map(\.id))))
-        case .keptSamples: return .success(kept)
+        case .keptSamples: return kept.map { .success($0) } ?? .failure(.notFound("the history"))
         default: return .failure(.notFound("this list"))
         }
     }
@@ -166,7 +167,7 @@ func filterBeyondTheCounts() throws {
     rig.type("/state=running")
     #expect(rig.pages == 0)
     rig.type("\n")
-    #expect(rig.pages == 1 && rig.state.monitor.counted == nil && rig.text.contains("500 of this page match"))
+    #expect(rig.pages == 1 && rig.state.monitor.counted == nil && rig.text.contains("500 on this page match"))
     rig.press([.escape])
     #expect(rig.state.monitor.counted != nil)
 }
@@ -260,6 +261,17 @@ func chartsBeginWithKeptSamples() throws {
     rig.pass(6)
     #expect(rig.chartsRead == [.queueHour(id), .overview])
     #expect(rig.state.monitor.history.overview.first?.ready == 160)
+}
+
+@Test("samples that a broker has failed to give are requested again, until they come")
+func keptSamplesAreRetried() throws {
+    var rig = try CountingRig { $0.kept = nil }
+    rig.type("1")
+    rig.pass(10)
+    #expect(rig.chartsRead == [.overview])
+    rig.kept = [KeptSample(age: .seconds(600), figures: [.ready: 160])]
+    rig.pass(90)
+    #expect(rig.chartsRead == [.overview, .overview] && rig.state.monitor.history.overview.first?.ready == 160)
 }
 
 @Test("a purge of marked queues counts the messages that they hold back, also among many queues")

@@ -93,7 +93,7 @@ struct MovingMessagesTests {
         var (state, tally) = (try Fixture.console(monitor: Fixture.objects()), MoveTally())
         let order = MoveOrder(from: Self.invoices, to: .origin)
         for reason in [
-            "the queue has no ready messages", "7 stay: their headers do not name exactly one other queue that exists",
+            "the queue has no ready messages", "7 stay: their headers do not identify a single existing origin queue",
         ] {
             _ = state.update(.performed(.move(order), .success(.moved(tally, by: order))), at: state.now)
             #expect(

@@ -161,7 +161,7 @@ func deleteExchange() throws {
     let radius = BlastRadius.deleting(exchange: exchange, effects: SideEffects(bindings: bindings))
     _ = state.update(.reread(ticket, .success(radius)), at: state.now)
     #expect(state.lines.contains { $0.contains("Also deletes 3 bindings: orders → a, orders → b, orders → c.") })
-    #expect(state.lines.contains { $0.contains("820/s are published to it. The publishers' channels will be") })
+    #expect(state.lines.contains { $0.contains("It receives 820 messages/s. The publishers' channels will be") })
     #expect(state.press([.enter]).isEmpty, "the focus starts on Cancel")
     _ = state.press([.control("d")])
     guard let dialog = state.dialog as? ConfirmDialog else { return }

@@ -28,7 +28,7 @@ struct OddQueuesTests {
         #expect(
             session.text.hasSuffix(
                 ": MQTT client sensor-7 is not connected; its session keeps 18 messages. Its session ends after 24h "
-                    + "without it."))
+                    + "offline."))
         var passing = Fixture.stub("mqtt-subscription-sensor-7qos0")
         passing.type = .mqttQoS0
         #expect(

@@ -117,7 +117,7 @@ private func watched() throws -> ConsoleState {
     @Test("the report has the events, the peaks and what was not measured")
     func report() throws {
         try record()
-        let report = try Recording(path: path).report(utcOffset: .zero, printable: \.visible)
+        let report = try Recording(path: path).report(utcOffset: .zero)
         for part in ["| 00:01:15.0 |", "ended: memory alarm", "| Messages ready |", "Not counted: no probe ran."] {
             #expect(report.contains(part), "\(report)")
         }
@@ -143,7 +143,7 @@ private func watched() throws -> ConsoleState {
         }
         var recorder = Recorder(writer: try RecordingWriter(path: path))
         try recorder.save(&state, isLast: true)
-        let report = try Recording(path: path).report(utcOffset: .zero, printable: \.visible)
+        let report = try Recording(path: path).report(utcOffset: .zero)
         #expect(
             report.split(separator: "\n")[1...3] == [
                 "- RabbitMQ 3.10.8 was watched on 1970-01-01 from 00:01:05.0 to 00:01:40.0 UTC.",
@@ -155,7 +155,9 @@ private func watched() throws -> ConsoleState {
         )
     }
 
-    @Test("events and the user's actions survive a restart, each with its broker; a demo begins without")
+    @Test(
+        "events and the user's actions survive a restart and are in a snapshot, each with its broker; a demo begins without"
+    )
     func eventsSurvive() throws {
         let file = EventFile(beside: ActionLog(file: folder.appending(path: "actions.jsonl")))
         var (state, recorder) = (try watched(), Recorder(events: file))
@@ -164,6 +166,10 @@ private func watched() throws -> ConsoleState {
         let events = try file.load(of: state.brokerName)
         #expect(events == state[EventsPanel.self].events && events.last?.text == "you: purge queue")
         #expect(try file.load(of: "another").isEmpty)
+        var stored = state.settings
+        stored.actionLog = ActionLog(file: folder.appending(path: "actions.jsonl"))
+        let snapshot = Snapshot(of: state.monitor, settings: stored, size: state.size, panel: .events)
+        #expect(snapshot.text.contains("you: purge queue"))
         for isDemo in [false, true] {
             var settings = state.settings
             settings.hasTour = isDemo

@@ -185,7 +185,7 @@ func bulkUnknown() throws {
     var state = try Fixture.console(monitor: Fixture.objects())
     let asked = state.press(["G", " ", .control("d")])
     _ = state.answer(asked)
-    #expect(state.lines.contains { $0.contains("Deletes them with at least 0 ready and at least 0 unacked") })
+    #expect(state.lines.contains { $0.contains("Deletes the queues with at least 0 ready and at least 0 unacked") })
     #expect(state.lines.contains { $0.contains("No message count for 1 queue: type 1") })
     #expect(sent(state.press([.tab, .tab, .enter])).isEmpty && state.dialog != nil)
     #expect(sent(state.press([.backTab, "1", .tab, .enter])).count == 1)

@@ -222,6 +222,32 @@ struct EverydayJobsTests {
         }
     }
 
+    @Test("two marked queues become quorum queues, and keep their messages")
+    func convertMarked() async throws {
+        try await Operator.does { user in
+            let names = ["invoices", "orders"]
+            try await user.channel.call(all: names.map { QueueDeclare(queue: $0, durable: true) })
+            user.channel.onLoop { channel in
+                for name in names {
+                    let template = PublishTemplate(exchange: "", routingKey: name, mandatory: false)
+                    [UInt8]([1]).withUnsafeBytes { channel.publish(template, body: $0) }
+                }
+            }
+            try await user.press("2")
+            try await user.console.wait(for: "both queues") { $0.list.rows.count == 2 }
+            try await user.press(" ", " ", "Q")
+            try await user.sees("Convert 2 queues?")
+            try await user.console.wait(for: "the plans") { ($0.dialog as? BulkDialog)?.canConfirm == true }
+            try await user.press("y")
+            for name in names {
+                try await user.console.wait(for: "\(name) to be converted") { state in
+                    let queues = state.list.rows.compactMap(\.queue).filter { $0.name.contains(name) }
+                    return queues.map(\.type) == [.quorum] && queues.first?.name == name && queues.first?.messages == 1
+                }
+            }
+        }
+    }
+
     @Test("a list in a pipe has every row, with whole names")
     func pipe() async throws {
         try await Operator.does { user in

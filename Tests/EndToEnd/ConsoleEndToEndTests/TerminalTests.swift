@@ -41,7 +41,7 @@ struct TerminalTests {
     func dumb() async throws {
         let (terminal, _) = try await console(term: "dumb")
         let screen = try await terminal.wait(forText: "ended with")
-        #expect(screen.contains { $0.contains("TERM=dumb cannot move its cursor") })
+        #expect(screen.contains { $0.contains("TERM=dumb does not support cursor") })
         #expect(!screen.contains { $0.contains("ended with 0") })
     }
 

@@ -204,7 +204,7 @@ def check(case, subject, twin):
     assert all(str(copy) in result for copy in copies), f"a copy is not named; {said}"
     assert not copies or "saved to a copy" in notice, f"a copy was not announced; {said}"
     assert not case.is_safe or not (notice or copies), f"the queues are safe; {said}"
-    in_files = saved(*copies) | (saved(subject.folder / "file") if "resumes at line" in result or " stay" in result else set())
+    in_files = saved(*copies) | (saved(subject.folder / "file") if "resume at line" in result or " stay" in result else set())
     settings = case.queues[case.source].settings | case.queues[case.target].settings
     is_loss_named = "No copy is kept" in notice and any(NAMED_AS.get(setting, "\0") in notice for setting in settings)
     seen = {case.action, *["copy"] * bool(copies), *["safe"] * case.is_safe}
@@ -241,7 +241,7 @@ def check(case, subject, twin):
         publish(twin, "to-target", keys[each.name], each.name)
         settle(twin, collect(twin, [case.target]), rejecting=[case.target])
     found, expected = places(collect(subject, QUEUES)), places(collect(twin, QUEUES))
-    if "other queues than before" in notice:
+    if "different queues" in notice:
         found, expected = set(found), set(expected)
     assert found == expected, f"after one more rejection; {said}"
     return seen | ({"rejected again"} if failing else set())

@@ -136,7 +136,7 @@ private let consumers: [Situation] = [
 private let losses: [Situation] = [
     Situation(
         "a full queue drops its oldest messages", "critical queue-full prices",
-        saying: "drops its oldest and loses 12/s"
+        saying: "drops its oldest messages at 12/s"
     ) {
         $0.consumed("prices", ["x-max-length": 500], ready: 500, unacked: 10, acked: $1 * 8, unread: $1 * 12)
     },

@@ -299,7 +299,7 @@ func stillSafe() {
             == "A link is cut: queues may stall. If a node fails, replicated queues may stop.")
     var several = StillSafe(Fixture.recording(now: 9_000))
     several.alone += [("invoices", "warren1"), ("audit", "warren3")]
-    #expect(several.sentence.hasSuffix("mail, invoices and 1 more of the watched queues have no replica."))
+    #expect(several.sentence.hasSuffix("mail, invoices and 1 other watched queue have no replica."))
     var polled = ClusterLog()
     polled.merge(Fixture.answer(), isPolled: true)
     #expect(StillSafe(polled).sentence.hasSuffix("; the probe has lost nothing."))
@@ -321,7 +321,7 @@ func stopsOfWatched() {
     recording.merge(timeline)
     #expect(
         StillSafe(recording).sentence
-            == "Still safe: 2 of 3 is a majority. If one more node fails, q1, q2 and 1 more of the watched queues stop."
+            == "Still safe: 2 of 3 is a majority. If one more node fails, q1, q2 and 1 other watched queue stop."
     )
 }
 

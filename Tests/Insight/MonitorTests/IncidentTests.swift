@@ -107,7 +107,7 @@ func loadBalancer() {
             NodeSignal(node: "", from: time, to: time + 2_000, answer: .members(["a": .up, "b": .silent, "c": .up])))
     }
     #expect(observer.cluster["b"]?.state == .silent && observer.cluster.hasHangingLists)
-    #expect(observer.cluster["b"]?.evidence.contains("its own address is required to check if it is running") == true)
+    #expect(observer.cluster["b"]?.evidence.contains("add its address to check whether it is running") == true)
 }
 
 @Test("when the console's own network returns, no node is blamed, and the time between is not observed")

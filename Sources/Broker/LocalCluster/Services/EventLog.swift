@@ -2,6 +2,7 @@ import Dispatch
 package import Foundation
 package import Logging
 import Synchronization
+import WarrenBasics
 package import WarrenEngine
 import WarrenPOSIX
 
@@ -31,10 +32,9 @@ package final class EventLog: Sendable {
     private let queue = DispatchQueue(label: "warren.log")
     private let counts = Mutex(Counts())
 
-    /// Writes lines of this level and above to a file that is open for writing. `printable` removes from a line what
-    /// would control a terminal.
-    package init(_ level: Logger.Level, to file: FileHandle, printable: @escaping @Sendable (String) -> String) {
-        var logger = Logger(label: "warren") { _ in LineHandler(file: file, printable: printable) }
+    /// Writes lines of this level and above to a file that is open for writing. Control characters are made visible.
+    package init(_ level: Logger.Level, to file: FileHandle) {
+        var logger = Logger(label: "warren") { _ in LineHandler(file: file) }
         logger.logLevel = level
         self.logger = logger
     }
@@ -120,7 +120,7 @@ extension BrokerEvent.Level {
 /// Writes "TIME LEVEL TEXT" for each event, the time in UTC.
 private struct LineHandler: LogHandler {
     let file: FileHandle
-    let printable: @Sendable (String) -> String
+
     var logLevel = Logger.Level.info
     var metadata: Logger.Metadata = [:]
 
@@ -132,6 +132,6 @@ private struct LineHandler: LogHandler {
     func log(event: LogEvent) {
         let time = Date().formatted(Date.ISO8601FormatStyle(includingFractionalSeconds: true))
         // Ignore a full disk or a closed pipe: neither may end the broker.
-        try? file.write(contentsOf: Data("\(time) \(event.level) \(printable(event.message.description))\n".utf8))
+        try? file.write(contentsOf: Data("\(time) \(event.level) \(event.message.description.visible)\n".utf8))
     }
 }

@@ -1,8 +1,7 @@
 extension Action {
     /// Every action, once.
     static let all: [Action] = {
-        var seen: Set<Action> = []
-        return KeyScope.all.flatMap(\.actions).filter { seen.insert($0).inserted }
+        return KeyScope.all.flatMap(\.actions).uniqued()
     }()
 
     static func named(_ name: String) -> Action? { all.first { $0.name == name } }

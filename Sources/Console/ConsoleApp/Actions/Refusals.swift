@@ -24,7 +24,7 @@ extension ConsoleState {
         let action = action.standIn(self) ?? action
         if action.isDangerous, let refusal = writeGuard.refusal(at: now) { return refusal }
         if action.isDangerous, past.shownTime != nil {
-            return "old data is shown; press \(keyName(of: .pause)) for live data"
+            return "you are viewing past data; press \(keyName(of: .pause)) for live data"
         }
         if let refusal = majorityRefusal(of: action) { return refusal }
         if action == .stopMove, activities.isEmpty, unknownResults.isEmpty {

@@ -65,7 +65,7 @@ extension ConsoleState {
         if keyScope.offers(action) { return perform(action) }
         // In another panel, ":delete" means the delete action of that panel, such as `delete-exchange`.
         if let here = keyScope.actions.first(where: { $0.name.hasPrefix(action.name + "-") }) { return perform(here) }
-        let name = action.namedIn.isEmpty ? "" : ", or with a name after it"
+        let name = action.namedIn.isEmpty ? "" : ", or when followed by a name"
         return refuse(":\(action.name) works in \(action.places.map(\.title).joined(separator: ", "))\(name).")
     }
 

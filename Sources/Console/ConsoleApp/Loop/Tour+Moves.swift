@@ -5,7 +5,7 @@ import WarrenRecording
 extension Tour.Step {
     func goal(_ state: ConsoleState) -> String {
         switch self {
-        case .bind: "audit drops messages; bind a queue"
+        case .bind: "'audit' drops messages; bind a queue"
         case .purge: "\(Tour.full.name) is growing; purge it"
         case .free: "pay-2 is stuck; close its connection"
         case .sendBack: "browse the dead letters, send them back"

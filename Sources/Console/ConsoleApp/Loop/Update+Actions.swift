@@ -43,7 +43,8 @@ extension ConsoleState {
         list.keepSelection()
         list.window.keepsRowInPlace.toggle()
         status = .note(
-            list.window.keepsRowInPlace ? "the selected row stays in place" : "the selected row moves with the others")
+            list.window.keepsRowInPlace
+                ? "the selected row stays in place" : "the selected row moves with the sort order")
     }
 
     /// Lists the objects of a vhost, or of all vhosts. The old vhost's rows disappear and its open object is closed at

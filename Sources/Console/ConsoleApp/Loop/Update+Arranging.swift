@@ -9,13 +9,13 @@ extension ConsoleState {
         (table.firstColumn, table.showsAllColumns) = (list.firstColumn, showsAllColumns)
         (table.chosen, table.shorten) = (chosenColumns(of: list.panel), nodeNames.fit)
         if let order = list.order, let column = list.panel.listing?.sortKeys[order.key].column {
-            table.sort = TableWidget.Sort(column: column, isDescending: order.isDescending)
+            table.sort = (column, order.isDescending)
         }
         return table
     }
 
     /// The columns of the open list on the screen.
-    var tableLayout: TableWidget.Layout { table(of: list).layout(width: listLayout.table.columns) }
+    var tableLayout: TableLayout { table(of: list).layout(width: listLayout.table.columns) }
 
     /// The order that the user has chosen for the open list.
     var wantedOrder: ListOrder? { panel.listing?.arranger.wantedOrder(self) }

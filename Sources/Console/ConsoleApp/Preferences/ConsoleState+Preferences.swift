@@ -4,10 +4,9 @@ extension ConsoleState {
     /// The indices of the columns that the user has chosen, with the column of the names; nil without a choice.
     func chosenColumns(of panel: PanelID) -> [Int]? {
         guard let titles = preferences.columns[panel.name], let columns = panel.listing?.columns else { return nil }
-        var seen: Set<Int> = []
         let chosen = titles.compactMap { title in columns.firstIndex { $0.title == title } }
-            .filter { seen.insert($0).inserted }
-        return columns.indices.filter { columns[$0].isName && !seen.contains($0) } + chosen
+            .uniqued()
+        return columns.indices.filter { columns[$0].isName && !chosen.contains($0) } + chosen
     }
 
     mutating func choose(_ theme: Theme) { (self.theme, preferences.theme) = (theme, theme.name) }

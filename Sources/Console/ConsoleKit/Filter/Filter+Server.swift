@@ -21,7 +21,7 @@ extension Filter {
         if terms.count == 1, !terms[0].isInverse {
             switch terms[0].test {
             case .contains(let text): return ServerNameFilter(text: text)
-            case .matches(let pattern): return ServerNameFilter(text: pattern.portableText, isRegex: true)
+            case .matches(let pattern, _): return ServerNameFilter(text: pattern.portableText, isRegex: true)
             case .field: break
             }
         }
@@ -39,7 +39,7 @@ extension FilterTerm {
     fileprivate var goesToServer: Bool {
         switch test {
         case .contains: true
-        case .matches(let pattern): pattern.isPlain
+        case .matches(let pattern, _): pattern.isPlain
         case .field: false
         }
     }
@@ -48,7 +48,7 @@ extension FilterTerm {
     fileprivate var lookahead: String {
         switch test {
         case .contains(let text): "(?\(isInverse ? "!" : "=").*\(Self.escaped(text)))"
-        case .matches(let pattern): "(?\(isInverse ? "!" : "=").*(?:\(pattern.portableText)))"
+        case .matches(let pattern, _): "(?\(isInverse ? "!" : "=").*(?:\(pattern.portableText)))"
         case .field: ""
         }
     }

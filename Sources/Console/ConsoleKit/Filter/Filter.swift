@@ -93,7 +93,8 @@ package struct Filter<Item>: Sendable {
         }
         switch term.test {
         case .contains(let needle): return anyText(in: searched) { text, _ in text.contains(ignoringCase: needle) }
-        case .matches(let pattern): return anyText(in: matched) { try pattern.matches($0, budget: &$1) }
+        case .matches(let pattern, let isWildcard):
+            return anyText(in: isWildcard ? searched : matched) { try pattern.matches($0, budget: &$1) }
         case .field(let place, let comparison, let wanted):
             let value = compared[place]
             return { item, _ in value(item).map { comparison.holds($0, wanted) != isInverse } ?? false }
@@ -145,8 +146,8 @@ struct FilterTerm: Hashable, Sendable {
     enum Test: Hashable, Sendable {
         /// The name contains a text.
         case contains(String)
-        /// The name matches an expression.
-        case matches(Pattern)
+        /// The name matches an expression. A text with `*` is looked for wherever a plain text is.
+        case matches(Pattern, isWildcard: Bool = false)
         /// A field or a column, by its index in the fields followed by the columns, compared with a value.
         case field(Int, FilterComparison, FilterValue)
     }

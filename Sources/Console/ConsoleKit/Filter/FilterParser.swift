@@ -75,7 +75,7 @@ struct FilterParser {
             guard rest.contains(where: { $0.is("*") }) else {
                 return FilterTerm(isInverse: isInverse, test: .contains(string(rest)))
             }
-            return FilterTerm(isInverse: isInverse, test: .matches(try wildcards(rest, first)))
+            return FilterTerm(isInverse: isInverse, test: .matches(try wildcards(rest, first), isWildcard: true))
         }
         return FilterTerm(isInverse: isInverse, test: try comparison(rest, sign))
     }

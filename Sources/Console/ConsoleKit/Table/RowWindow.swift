@@ -1,5 +1,3 @@
-import WarrenTerminal
-
 /// The rows of a list that are on the screen: from `top` on, with the selected one among them.
 package struct RowWindow: Hashable, Sendable {
     /// The first row on the screen.
@@ -19,12 +17,20 @@ package struct RowWindow: Hashable, Sendable {
         if keepsRowInPlace, let line {
             top = max(0, min(cursor - line, count - height))
         }
-        top = TableWidget.offset(previous: top, selected: cursor, visible: height, count: count)
+        top = Self.top(previous: top, selected: cursor, visible: height, count: count)
         if !keepsRowInPlace || line == nil { line = cursor - top }
     }
 
     /// The first row to show in a window of another height.
     package func top(cursor: Int, count: Int, height: Int) -> Int {
-        TableWidget.offset(previous: top, selected: cursor, visible: height, count: count)
+        Self.top(previous: top, selected: cursor, visible: height, count: count)
+    }
+
+    /// The first visible row of `count`, if `visible` fit. The selected row shows, and the list scrolls as little as possible.
+    package static func top(previous: Int, selected: Int?, visible: Int, count: Int) -> Int {
+        let visible = max(visible, 1)
+        let top = max(0, min(previous, count - visible))
+        guard let selected, selected >= 0, selected < count else { return top }
+        return max(min(top, selected), selected - visible + 1)
     }
 }

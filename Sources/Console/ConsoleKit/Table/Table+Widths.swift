@@ -14,22 +14,25 @@ extension Table {
     /// The most blanks that a column gets beyond its needs.
     private static var maxPadding: Int { 3 }
 
-    func longest(_ index: Int) -> Int? { longestCells.map { $0.indices.contains(index) ? $0[index] : 0 } }
+    func longest(_ index: Int) -> Int { longestCells.indices.contains(index) ? longestCells[index] : 0 }
 
-    func widgetColumns(width: Int) -> [TableWidget.Column] {
+    /// Where the columns stand at a width.
+    package func layout(width: Int) -> TableLayout {
         let order = order
         var widths = widthsWithWords(width: width)
-        var indented: [Int] = []
-        if longestCells != nil {
-            makeRoomForWholeTitles(&widths, width: width)
-            indented = shareSpareRoom(&widths, width: width)
+        makeRoomForWholeTitles(&widths, width: width)
+        let indented = shareSpareRoom(&widths, width: width)
+        var pen = 1
+        let places = places(widths, width: width).map { place in
+            let (index, indent) = (order[place], indented.contains(place) ? 1 : 0)
+            let isWhole = wholeTitleWidth(index) <= widths[place] - indent
+            defer { pen += widths[place] + 1 }
+            return TableLayout.Place(
+                index: index, column: pen + indent, width: max(0, min(widths[place], width - pen) - indent),
+                title: isWhole ? columns[index].wholeTitle : columns[index].title)
         }
-        var result = widgetColumns(widths, width: width, isNameFlexible: longestCells == nil)
-        for place in indented { result[place].indent = 1 }
-        for place in result.indices where wholeTitleWidth(order[place]) <= widths[place] - result[place].indent {
-            result[place].title = columns[order[place]].wholeTitle
-        }
-        return result
+        let scrolledOut = min(firstColumn, order.count { !columns[$0].isName })
+        return TableLayout(places: places, dropped: order.count - places.count - scrolledOut)
     }
 
     /// With the mark of the sort order, if the column has it.
@@ -38,28 +41,29 @@ extension Table {
         return column.wholeTitle == column.title ? 0 : column.wholeTitle.count + (sort?.column == index ? 1 : 0)
     }
 
-    private func widgetColumns(_ widths: [Int], width: Int, isNameFlexible: Bool = false) -> [TableWidget.Column] {
-        let dropsFromRight = showsAllColumns || chosen != nil
-        return order.enumerated().map { place, index in
-            let column = columns[index]
-            // A column as wide as the table has no room beside the others, so that the widget leaves it out.
-            let isLeftOut = width < column.layout.minTableWidth && !dropsFromRight && firstColumn == 0
-            let own = isLeftOut ? width : widths[place]
-            return TableWidget.Column(
-                column.title, width: column.isName && isNameFlexible ? .flexible(minimum: own) : .fixed(own),
-                alignment: column.alignsRight ? .right : .left,
-                priority: isLeftOut ? .max : column.isName ? 0 : dropsFromRight ? place + 1 : column.layout.priority,
-                isPinned: column.isName)
-        }
-    }
-
+    /// The places in `order` of the columns that are shown. Of those that have no room, the highest priority number is
+    /// dropped first, and among equal ones the rightmost.
     private func places(_ widths: [Int], width: Int) -> [Int] {
-        TableWidget(columns: widgetColumns(widths, width: width)).layout(width: width, scrolledBy: firstColumn)
-            .places.map(\.index)
+        let (order, dropsFromRight) = (order, showsAllColumns || chosen != nil)
+        let scrolledOut = order.indices.filter { !columns[order[$0]].isName }.prefix(firstColumn)
+        var shown = order.indices.filter {
+            !scrolledOut.contains($0)
+                && (width >= columns[order[$0]].layout.minTableWidth || dropsFromRight || firstColumn > 0)
+        }
+        let priorities = order.enumerated().map { place, index in
+            columns[index].isName ? 0 : dropsFromRight ? place + 1 : columns[index].layout.priority
+        }
+        while spare(widths, shown, width: width) < 0,
+            let least = shown.max(by: { (priorities[$0], $0) < (priorities[$1], $1) }), priorities[least] > 0
+        {
+            shown.removeAll { $0 == least }
+        }
+        return shown
     }
 
+    /// The cells that are left over. Each column has one cell before it: a blank, or the mark of the row.
     private func spare(_ widths: [Int], _ places: [Int], width: Int) -> Int {
-        width - TableWidget.markerWidth + 1 - places.reduce(0) { $0 + widths[$1] + 1 }
+        places.reduce(width) { $0 - widths[$1] - 1 }
     }
 
     private func widthsWithWords(width: Int) -> [Int] {
@@ -74,23 +78,21 @@ extension Table {
                 let indispensable = order.indices.filter { $0 != name && columns[order[$0]].layout.priority == 0 }
                 room = max(room, min(Self.maxNameWidth, spare(widths, indispensable, width: width) - 1))
             }
-            widths[name] = max(least[name], min(longest(order[name]) ?? widths[name], room))
+            widths[name] = max(least[name], min(longest(order[name]), room))
             essential = places(widths, width: width).filter(essential.contains)
         }
         let wanted = order.indices.map { place -> Int in
             let (column, own) = (columns[order[place]], widths[place])
             if column.isName { return own }
-            if column.layout.leads { return max(own, min(longest(order[place]) ?? 0, width / 12)) }
+            if column.layout.leads { return max(own, min(longest(order[place]), width / 12)) }
             // A wide table keeps room for the mark of the sort order.
             let head =
                 isWide && column.wholeTitle != column.title
                 ? column.wholeTitle.count + 1 : wholeTitleWidth(order[place])
-            guard column.holdsText, let longest = longest(order[place]) else {
-                return max(own, head)
-            }
+            guard column.holdsText else { return max(own, head) }
             // A narrow column keeps its width, so that the table stands still when a state changes.
             let floor = isWide && own > 12 ? column.title.count + 1 : own
-            return max(floor, head, min(longest, max(own, Self.maxTextWidth)))
+            return max(floor, head, min(longest(order[place]), max(own, Self.maxTextWidth)))
         }
         var spare = spare(widths, essential, width: width)
         for place in order.indices.sorted(by: { wanted[$0] - widths[$0] < wanted[$1] - widths[$1] }) {
@@ -112,7 +114,7 @@ extension Table {
         var blanks = order.indices.map { place -> Int in
             let (index, column) = (order[place], columns[order[place]])
             guard shown.contains(place), column.holdsText, widths[place] > Self.stateWidth else { return 0 }
-            return max(0, widths[place] - max(longest(index) ?? 0, column.wholeTitle.count + 1))
+            return max(0, widths[place] - max(longest(index), column.wholeTitle.count + 1))
         }
         let lacks = shown.map { ($0, wholeTitleWidth(order[$0]) - widths[$0]) }.filter { $0.1 > 0 }
         for (place, lack) in lacks.sorted(by: { $0.1 < $1.1 }) where lack <= blanks.reduce(spare, +) {
@@ -130,7 +132,7 @@ extension Table {
         var spare = max(0, spare(widths, shown, width: width))
         /// The smallest lack first, so that one very long text does not take everything.
         func widen(_ wanted: (Column<Item>, _ longest: Int, _ own: Int) -> Int) {
-            let lacks = shown.map { ($0, wanted(columns[order[$0]], longest(order[$0]) ?? 0, widths[$0]) - widths[$0]) }
+            let lacks = shown.map { ($0, wanted(columns[order[$0]], longest(order[$0]), widths[$0]) - widths[$0]) }
                 .filter { $0.1 > 0 }.sorted { $0.1 < $1.1 }
             for (count, (place, lack)) in lacks.enumerated() {
                 let extra = min(lack, spare / (lacks.count - count))

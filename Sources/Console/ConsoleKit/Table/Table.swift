@@ -4,12 +4,12 @@ package import WarrenTerminal
 package struct Table<Item> {
     /// All columns. Every index in this type's interface counts in these.
     let columns: [Column<Item>]
-    /// The width of the longest cell in each column; nil if the items are not measured.
-    let longestCells: [Int]?
+    /// The width of the longest cell in each column; see ``longestCells(of:in:)``.
+    let longestCells: [Int]
     /// The columns that the user has chosen, from the left; nil for all. Without room the last ones are dropped.
     package var chosen: [Int]?
     /// The column that the items are sorted by, for the mark in its head.
-    package var sort: TableWidget.Sort?
+    package var sort: (column: Int, isDescending: Bool)?
     /// How many columns are scrolled out at the left.
     package var firstColumn = 0
     /// If not everything fits, the rightmost columns are dropped, which scrolling reaches, not the least important ones.
@@ -17,7 +17,7 @@ package struct Table<Item> {
     /// Makes a text fit a width before the table has to cut it.
     package var shorten: (String, _ width: Int) -> String = { text, _ in text }
 
-    package init(_ columns: [Column<Item>], longestCells: [Int]? = nil) {
+    package init(_ columns: [Column<Item>], longestCells: [Int]) {
         (self.columns, self.longestCells) = (columns, longestCells)
     }
 
@@ -26,7 +26,7 @@ package struct Table<Item> {
         let all =
             columns.indices.filter { columns[$0].leads }
             + (chosen ?? Array(columns.indices)).filter { !columns[$0].leads }
-        return all.filter { !columns[$0].layout.hidesIfEmpty || longest($0) ?? 0 > 0 }
+        return all.filter { !columns[$0].layout.hidesIfEmpty || longest($0) > 0 }
     }
 
     /// The width of the longest text in each column; 0 for figures, whose width is known. Makes every cell with a
@@ -41,14 +41,6 @@ package struct Table<Item> {
             }
             return longest
         }
-    }
-
-    /// Where the columns stand at a width.
-    package func layout(width: Int) -> TableWidget.Layout {
-        var layout = TableWidget(columns: widgetColumns(width: width)).layout(width: width, scrolledBy: firstColumn)
-        let order = order
-        for place in layout.places.indices { layout.places[place].index = order[layout.places[place].index] }
-        return layout
     }
 
     /// All items as lines of text under the heads, with every column and no cut. Pictures are left out, an empty cell is "-",
@@ -66,42 +58,53 @@ package struct Table<Item> {
         }
     }
 
-    /// Draws the heads, and the first items that fit; it reads no others. `selected` counts from the first item, and
-    /// `isOld` greys all cells.
+    /// Draws the heads, and the first items that fit; it reads no others. The first cell of a row shows `>` if it is
+    /// selected and `*` if it is marked. `selected` counts from the first item, and `isOld` greys all cells.
     package func draw(
         _ items: some Sequence<Item>, in area: Rect, selected: Int? = nil, isOld: Bool = false,
         isMarked: (Item) -> Bool = { _ in false }, _ canvas: inout Canvas
     ) {
-        let (theme, shown) = (canvas.theme, Array(IteratorSequence(items.makeIterator()).prefix(max(0, area.rows - 1))))
-        let order = order
-        var widget = TableWidget(
-            columns: widgetColumns(width: area.columns), headerStyle: theme.style(.header),
-            sortStyle: theme.style(.title), rowStyle: theme.style(.text), selectionStyle: theme.style(.selection))
-        if let sort, let place = order.firstIndex(of: sort.column) {
-            widget.sort = TableWidget.Sort(column: place, isDescending: sort.isDescending)
+        guard area.rows > 0, area.columns > 0 else { return }
+        let shown = Array(IteratorSequence(items.makeIterator()).prefix(area.rows - 1))
+        let places = layout(width: area.columns).places
+        canvas.fill(area.top(1), .header)
+        canvas.fill(area.below(1).top(shown.count), .text)
+        for (row, item) in shown.enumerated() where row == selected || isMarked(item) {
+            canvas.put(row == selected ? ">" : "*", .text, column: area.column, row: area.row + 1 + row)
         }
-        let places = widget.layout(width: area.columns, scrolledBy: firstColumn).places
-        // What does not depend on the row is worked out once for each column.
-        var entries: [Int: (Int) -> TableWidget.Entry] = [:]
         for place in places {
-            let (column, width) = (columns[order[place.index]], place.width)
-            let hasRoomForWords = column.layout.isSpelled && longest(order[place.index]).map { $0 <= width } == true
+            let (column, width) = (columns[place.index], place.width)
+            func put(_ text: String, _ role: ThemeRole, row: Int) {
+                let cut = TextWidth.cutMiddle(text, width)
+                let indent = column.alignsRight ? width - TextWidth.of(cut) : 0
+                canvas.put(cut, role, column: area.column + place.column + indent, row: area.row + row)
+            }
+            let mark = sort.flatMap { $0.column == place.index ? $0.isDescending ? "▼" : "▲" : nil } ?? ""
+            put(TextWidth.cutEnd(place.title, width - mark.count) + mark, mark.isEmpty ? .header : .title, row: 0)
+            let hasRoomForWords = column.layout.isSpelled && longest(place.index) <= width
             var texts = shown.map { column.text($0, hasRoomForWords ? .max : width) }
             if column.holdsText { texts = texts.map { shorten($0, width) } }
-            if column.isName || column.layout.leads { texts = TextWidth.cutDistinct(texts, width) }
-            entries[place.index] = { row in
-                let role = isOld ? .stale : column.role(shown[row])
-                return TableWidget.Entry(texts[row], style: role == .text ? nil : theme.style(role))
-            }
+            if column.isName || column.leads { texts = TextWidth.cutDistinct(texts, width) }
+            for (row, item) in shown.enumerated() { put(texts[row], isOld ? .stale : column.role(item), row: 1 + row) }
         }
-        canvas.draw { frame in
-            widget.draw(
-                into: &frame, area: area, count: shown.count, offset: 0, selected: selected, scrolledBy: firstColumn,
-                isMarked: { isMarked(shown[$0]) }, entry: { entries[$1]?($0) ?? TableWidget.Entry("") })
-        }
+        if let selected, shown.indices.contains(selected) { highlight(area.below(1 + selected).top(1), &canvas) }
         for place in places {
             let cells = Rect(column: area.column + place.column, row: area.row, columns: place.width, rows: area.rows)
-            drawTrends(columns[order[place.index]], shown, in: cells, selected: selected, isOld: isOld, &canvas)
+            drawTrends(columns[place.index], shown, in: cells, selected: selected, isOld: isOld, &canvas)
+        }
+    }
+
+    /// Gives a row the look of the selection. A cell with a colour of its own, such as a problem, keeps that colour.
+    private func highlight(_ row: Rect, _ canvas: inout Canvas) {
+        let (text, selection) = (canvas.style(.text), canvas.style(.selection))
+        canvas.draw { frame in
+            frame.restyle(row) { style in
+                if style.foreground == text.foreground, selection.foreground != .default {
+                    style.foreground = selection.foreground
+                }
+                if selection.background != .default { style.background = selection.background }
+                style.attributes.formUnion(selection.attributes)
+            }
         }
     }
 

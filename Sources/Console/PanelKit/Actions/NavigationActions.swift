@@ -30,7 +30,7 @@ extension Action {
 
     package static let down = Action(
         name: "down", defaultKeys: [.down, "j"], label: "down",
-        description: "down; past the end, the next page", scope: .everywhere,
+        description: "down; at the end, go to the next page", scope: .everywhere,
         group: .move, step: .down)
 
     package static let pageUp = Action(
@@ -75,7 +75,7 @@ extension Action {
 
     package static let filter = Action(
         name: "filter", defaultKeys: ["/", .function(4)], label: "filter",
-        description: "filter by part of the name, !without, ~regex, or fields such as ready>1k", scope: .lists,
+        description: "filter by part of the name, !exclude, ~regex, or fields such as ready>1k", scope: .lists,
         group: .list, footerRank: 5)
 
     package static let problemsOnly = Action(

@@ -93,8 +93,7 @@ extension ObjectDetail {
 extension Form {
     /// Reads tags with spaces or commas between them.
     package static func tags(_ text: String) -> [String] {
-        var seen: Set<Substring> = []
-        return text.split { $0 == " " || $0 == "," }.filter { seen.insert($0).inserted }.map(String.init)
+        return text.split { $0 == " " || $0 == "," }.uniqued().map(String.init)
     }
 
     /// Checks the name of a new user, vhost or parameter. Saving would silently replace one that exists.

@@ -45,7 +45,7 @@ package struct DetailCursor: Sendable {
     private mutating func select(line wanted: Int, in lines: [ObjectDetail.Line], height: Int) {
         line = max(0, min(wanted, lines.count - 1))
         link = lines.indices.contains(line) ? lines[line].link : nil
-        top = TableWidget.offset(previous: top, selected: line, visible: height, count: lines.count)
+        top = RowWindow.top(previous: top, selected: line, visible: height, count: lines.count)
     }
 
     /// Moves the selection to the present line of its link: the nearest, because several lines may have the same link,
@@ -58,6 +58,6 @@ package struct DetailCursor: Sendable {
 
     /// The first line to show in a window of `height` lines, so that the selected one is visible.
     package func top(height: Int, count: Int) -> Int {
-        TableWidget.offset(previous: top, selected: line, visible: height, count: count)
+        RowWindow.top(previous: top, selected: line, visible: height, count: count)
     }
 }

@@ -60,7 +60,7 @@ package enum ObjectListView {
         let loaded = listing.scope(state)?.loaded ?? 0
         let matches =
             listing.arranger.matches(field.text, state.monitor)
-            ?? "\(state.list.rows.count.grouped) of \(loaded.grouped) loaded match"
+            ?? "\(state.list.rows.count.grouped) of \(loaded.grouped) loaded rows match"
         let error = filterError(field.text, state)
         canvas.putInBorder(
             [(error ?? matches, error == nil ? .dim : .critical)], column: 3 + width, row: box.row, of: box)

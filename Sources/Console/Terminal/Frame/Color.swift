@@ -1,5 +1,5 @@
 /// A colour as the console defines it; ``ColorDepth`` converts it to one that the terminal can show.
-public enum Color: Hashable, Sendable {
+package enum Color: Hashable, Sendable {
     /// The terminal's own foreground or background.
     case `default`
     /// One of xterm's 256 colours: 0–7 the ANSI colours, 8–15 their bright variants, 16–231 a 6×6×6 cube, 232–255

@@ -1,7 +1,7 @@
 extension Frame {
     /// The frame for a terminal with fewer glyphs: each missing glyph is replaced by a similar sign, and all text keeps
     /// its place.
-    public func degraded(to glyphs: GlyphSet) -> Frame {
+    package func degraded(to glyphs: GlyphSet) -> Frame {
         guard glyphs < .braille else { return self }
         var frame = self
         if glyphs == .ascii {

@@ -1,6 +1,6 @@
 extension Frame {
     /// A row as text, without the blanks at its end; empty outside the frame.
-    public func line(_ row: Int) -> String {
+    package func line(_ row: Int) -> String {
         var text = ""
         for cell in self.row(row) { text += cell.text }
         while text.last == " " { text.removeLast() }
@@ -8,7 +8,7 @@ extension Frame {
     }
 
     /// All rows as text, each ended by a newline, without the blanks at their ends: for goldens and snapshots.
-    public var text: String {
+    package var text: String {
         var text = ""
         for row in 0..<size.rows { text += line(row) + "\n" }
         return text

@@ -3,38 +3,35 @@
 /// Drawing is clipped at the edges and never fails, whatever the coordinates; all text is sanitised on its way in (see
 /// ``put(_:column:row:style:width:)``), so a frame holds nothing that a terminal would take for a command. A wide
 /// letter that does not fit, or half of which is overwritten, leaves blanks.
-public struct Frame: Hashable, Sendable {
-    /// Its extent.
-    public let size: Size
+package struct Frame: Hashable, Sendable {
+    package let size: Size
     /// Where the terminal's cursor is shown; `nil` hides it.
-    public var cursor: Cursor?
+    package var cursor: Cursor?
     /// The background of cells on which nothing was drawn.
     let background: Color
     private(set) var cells: [Cell]
 
-    /// A place of the terminal's cursor.
-    public struct Cursor: Hashable, Sendable {
+    package struct Cursor: Hashable, Sendable {
         /// From 0 at the left.
-        public var column: Int
+        package var column: Int
         /// From 0 at the top.
-        public var row: Int
+        package var row: Int
 
-        /// A place.
-        public init(column: Int, row: Int) {
+        package init(column: Int, row: Int) {
             self.column = column
             self.row = row
         }
     }
 
     /// A frame of blanks in one style.
-    public init(_ size: Size, style: Style = .plain) {
+    package init(_ size: Size, style: Style = .plain) {
         self.size = size
         background = style.background
         cells = Array(repeating: Cell(glyph: .space, width: 1, style: style), count: size.columns * size.rows)
     }
 
     /// The cell at a place; a blank outside the frame.
-    public subscript(column: Int, row: Int) -> Cell {
+    package subscript(column: Int, row: Int) -> Cell {
         contains(column, row) ? cells[row * size.columns + column] : .blank
     }
 
@@ -44,7 +41,7 @@ public struct Frame: Hashable, Sendable {
     /// takes from `column` on, including those cut off at the left edge but not those cut off at the right edge: the
     /// next text belongs at `column` plus the result.
     @discardableResult
-    public mutating func put(
+    package mutating func put(
         _ text: some StringProtocol, column: Int, row: Int, style: Style = .plain, width: Int? = nil
     ) -> Int {
         guard row >= 0, row < size.rows, column < size.columns else { return 0 }
@@ -67,19 +64,19 @@ public struct Frame: Hashable, Sendable {
     }
 
     /// Writes one cell of a chart. A sign that does not take exactly one column becomes a blank.
-    public mutating func put(sign: Unicode.Scalar, column: Int, row: Int, style: Style) {
+    package mutating func put(sign: Unicode.Scalar, column: Int, row: Int, style: Style) {
         guard contains(column, row) else { return }
-        let (visible, width) = Sanitizer.visible(sign)
+        let (visible, width) = WidthTable.shown(sign)
         set(Cell(glyph: width == 1 ? Glyph(visible) : .space, width: 1, style: style), column, row)
     }
 
     /// Fills an area with blanks of a style.
-    public mutating func fill(_ area: Rect, style: Style) {
+    package mutating func fill(_ area: Rect, style: Style) {
         fill(area, with: " ", style: style)
     }
 
     /// Fills an area with one character of a single column; a wider one fills nothing but blanks.
-    public mutating func fill(_ area: Rect, with character: Character, style: Style) {
+    package mutating func fill(_ area: Rect, with character: Character, style: Style) {
         var glyphs = GlyphSequence(String(character))
         let first = glyphs.next()
         let cell = Cell(glyph: first?.width == 1 ? first?.glyph ?? .space : .space, width: 1, style: style)
@@ -91,7 +88,7 @@ public struct Frame: Hashable, Sendable {
     }
 
     /// Changes how an area looks without changing its text, such as a selected row.
-    public mutating func restyle(_ area: Rect, _ change: (inout Style) -> Void) {
+    package mutating func restyle(_ area: Rect, _ change: (inout Style) -> Void) {
         let columns = max(area.column, 0)..<max(min(area.endColumn, size.columns), max(area.column, 0))
         let rows = max(area.row, 0)..<max(min(area.endRow, size.rows), max(area.row, 0))
         for row in rows {
@@ -100,7 +97,7 @@ public struct Frame: Hashable, Sendable {
     }
 
     /// Copies another frame over this one with its top left corner at a place, and its cursor if it has one.
-    public mutating func draw(_ other: Frame, column: Int, row: Int) {
+    package mutating func draw(_ other: Frame, column: Int, row: Int) {
         let (left, top) = (Rect.near(column), Rect.near(row))
         if let place = other.cursor {
             cursor = Cursor(column: left + Rect.near(place.column), row: top + Rect.near(place.row))

@@ -1,5 +1,5 @@
 /// What one cell shows: a scalar with at most two combining marks, in eight bytes, so that cells are cheap to compare.
-public struct Glyph: Hashable, Sendable {
+package struct Glyph: Hashable, Sendable {
     /// Maximum number of marks on one letter: real text needs no more, and more could corrupt the screen.
     static let maximumMarks = 2
 

@@ -1,3 +1,5 @@
+import WarrenBasics
+
 /// Text as a sequence of glyphs: sanitised, with combining marks added to their letters.
 ///
 /// All text that is drawn or measured goes through this sequence, so that both use the same widths.
@@ -7,29 +9,30 @@ struct GlyphSequence: Sequence, IteratorProtocol {
 
     init(_ text: some StringProtocol) {
         scalars = String(text).unicodeScalars.makeIterator()
-        ahead = scalars.next().map(Sanitizer.visible)
+        ahead = scalars.next().map(WidthTable.shown)
     }
 
     /// The next glyph and its width, 1 or 2.
     mutating func next() -> (glyph: Glyph, width: Int)? {
         guard let (scalar, width) = ahead else { return nil }
-        ahead = scalars.next().map(Sanitizer.visible)
-        var glyph = Glyph(width == 0 ? Sanitizer.markCarrier : scalar)
+        ahead = scalars.next().map(WidthTable.shown)
+        // A dotted circle carries a combining mark that has no letter before it.
+        var glyph = Glyph(width == 0 ? "◌" : scalar)
         if width == 0 { _ = glyph.add(mark: scalar) }
         while let (mark, markWidth) = ahead, markWidth == 0 {
             if !glyph.add(mark: mark) {
                 // One visible sign replaces all marks above the maximum.
-                ahead = (Sanitizer.replacement, 1)
+                ahead = (.replacement, 1)
                 skipMarks()
                 break
             }
-            ahead = scalars.next().map(Sanitizer.visible)
+            ahead = scalars.next().map(WidthTable.shown)
         }
         return (glyph, Swift.max(width, 1))
     }
 
     private mutating func skipMarks() {
         var rest = scalars
-        while let scalar = rest.next(), Sanitizer.visible(scalar).width == 0 { scalars = rest }
+        while let scalar = rest.next(), WidthTable.shown(scalar).width == 0 { scalars = rest }
     }
 }

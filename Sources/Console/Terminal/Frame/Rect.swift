@@ -1,16 +1,16 @@
 /// An area of a frame, in character cells. It may lie partly or wholly outside any frame: drawing is clipped.
-public struct Rect: Hashable, Sendable {
+package struct Rect: Hashable, Sendable {
     /// The first column, from 0 at the left; can be negative.
-    public var column: Int
+    package var column: Int
     /// The first row, from 0 at the top; can be negative.
-    public var row: Int
+    package var row: Int
     /// How many columns; never negative.
-    public let columns: Int
+    package let columns: Int
     /// How many rows; never negative.
-    public let rows: Int
+    package let rows: Int
 
     /// An area. A negative extent becomes 0, and all values are limited so that sums cannot overflow.
-    public init(column: Int, row: Int, columns: Int, rows: Int) {
+    package init(column: Int, row: Int, columns: Int, rows: Int) {
         self.column = Self.near(column)
         self.row = Self.near(row)
         self.columns = max(Self.near(columns), 0)
@@ -18,21 +18,20 @@ public struct Rect: Hashable, Sendable {
     }
 
     /// The whole of a frame of this size.
-    public init(_ size: Size) {
+    package init(_ size: Size) {
         self.init(column: 0, row: 0, columns: size.columns, rows: size.rows)
     }
 
-    /// Its extent.
-    public var size: Size { Size(columns: columns, rows: rows) }
+    package var size: Size { Size(columns: columns, rows: rows) }
 
     /// The first column to the right of the area.
-    public var endColumn: Int { Self.near(column) + columns }
+    package var endColumn: Int { Self.near(column) + columns }
 
     /// The first row below the area.
-    public var endRow: Int { Self.near(row) + rows }
+    package var endRow: Int { Self.near(row) + rows }
 
     /// The area without this many columns and rows on each side.
-    public func inset(columns: Int = 0, rows: Int = 0) -> Rect {
+    package func inset(columns: Int = 0, rows: Int = 0) -> Rect {
         let (x, y) = (Self.near(columns), Self.near(rows))
         return Rect(
             column: Self.near(column) + x, row: Self.near(row) + y, columns: self.columns - 2 * x,

@@ -1,14 +1,11 @@
 /// How a cell looks: two colours and attributes.
-public struct Style: Hashable, Sendable {
-    /// The colour of the letters.
-    public var foreground: Color
-    /// The colour behind them.
-    public var background: Color
-    /// Bold, underlined …
-    public var attributes: Attributes
+package struct Style: Hashable, Sendable {
+    package var foreground: Color
+    package var background: Color
+    package var attributes: Attributes
 
     /// A style; without arguments the terminal's own look.
-    public init(
+    package init(
         foreground: Color = .default, background: Color = .default, attributes: Attributes = []
     ) {
         self.foreground = foreground
@@ -17,22 +14,20 @@ public struct Style: Hashable, Sendable {
     }
 
     /// The terminal's own look.
-    public static let plain = Style()
+    package static let plain = Style()
 
-    /// The style with further attributes.
-    public func adding(_ more: Attributes) -> Style {
+    package func adding(_ more: Attributes) -> Style {
         Style(foreground: foreground, background: background, attributes: attributes.union(more))
     }
 
-    /// The style on another background.
-    public func on(_ background: Color) -> Style {
+    package func on(_ background: Color) -> Style {
         Style(foreground: foreground, background: background, attributes: attributes)
     }
 }
 
 extension Style: CustomStringConvertible {
     /// For goldens: `plain`, or such as `bold underline #ff8000 on 4`.
-    public var description: String {
+    package var description: String {
         var words: [String] = []
         for (attribute, word) in Self.words where attributes.contains(attribute) { words.append(word) }
         if foreground != .default { words.append(Self.name(foreground)) }

@@ -1,7 +1,9 @@
+import WarrenBasics
+
 /// Measuring, cutting and padding text by the columns it takes on a terminal.
-public enum TextWidth {
+package enum TextWidth {
     /// The columns a text takes once sanitised.
-    public static func of(_ text: some StringProtocol) -> Int {
+    package static func of(_ text: some StringProtocol) -> Int {
         if let columns = ofPlain(String(text)) { return columns }
         var columns = 0
         for (_, width) in GlyphSequence(text) { columns += width }
@@ -12,7 +14,7 @@ public enum TextWidth {
     /// differ in their suffixes (`orders.eu.de…ead-letter`).
     ///
     /// The result is sanitised.
-    public static func cutMiddle(_ text: some StringProtocol, _ width: Int) -> String {
+    package static func cutMiddle(_ text: some StringProtocol, _ width: Int) -> String {
         if let columns = ofPlain(String(text)), columns <= width { return String(text) }
         let glyphs = Array(GlyphSequence(text))
         let total = glyphs.reduce(0) { $0 + $1.width }
@@ -25,7 +27,7 @@ public enum TextWidth {
     }
 
     /// The text in at most `width` columns; a longer text ends with "…". The result is sanitised.
-    public static func cutEnd(_ text: some StringProtocol, _ width: Int) -> String {
+    package static func cutEnd(_ text: some StringProtocol, _ width: Int) -> String {
         if let columns = ofPlain(String(text)), columns <= width { return String(text) }
         let glyphs = Array(GlyphSequence(text))
         if glyphs.reduce(0, { $0 + $1.width }) <= width { return string(glyphs[...]) }
@@ -34,20 +36,20 @@ public enum TextWidth {
     }
 
     /// The text with spaces before it, so that it ends at column `width`; longer text is cut in the middle.
-    public static func padLeft(_ text: some StringProtocol, _ width: Int) -> String {
+    package static func padLeft(_ text: some StringProtocol, _ width: Int) -> String {
         let cut = cutMiddle(text, width)
         return spaces(width - of(cut)) + cut
     }
 
     /// The text with spaces after it up to column `width`; longer text is cut in the middle.
-    public static func padRight(_ text: some StringProtocol, _ width: Int) -> String {
+    package static func padRight(_ text: some StringProtocol, _ width: Int) -> String {
         let cut = cutMiddle(text, width)
         return cut + spaces(width - of(cut))
     }
 
     /// Text wrapped at spaces into lines of at most `width` columns; a longer word is broken. At most `limit` lines.
     /// The result is sanitised.
-    public static func wrap(_ text: some StringProtocol, _ width: Int, limit: Int = 1_000) -> [String] {
+    package static func wrap(_ text: some StringProtocol, _ width: Int, limit: Int = 1_000) -> [String] {
         guard width > 0 else { return [] }
         var lines: [String] = []
         var (line, used) = ("", 0)
@@ -78,7 +80,7 @@ public enum TextWidth {
     private static func ofPlain(_ text: String) -> Int? {
         var columns = 0
         for scalar in text.unicodeScalars {
-            guard Sanitizer.isPlain(scalar) else { return nil }
+            guard scalar.isPlain else { return nil }
             columns += 1
         }
         return columns

@@ -1,9 +1,18 @@
+import WarrenBasics
+
 /// How many columns a printable scalar takes in a terminal.
 ///
 /// Code points of East Asian Width W and F take two columns (Unicode Standard Annex #11); combining marks and the
 /// conjoining vowels and finals of Hangul take none.
 enum WidthTable {
-    static func width(of scalar: Unicode.Scalar) -> Int {
+    /// What is shown for any scalar, and the columns it takes: 0 for a combining mark.
+    static func shown(_ scalar: Unicode.Scalar) -> (scalar: Unicode.Scalar, width: Int) {
+        if scalar.isPlain { return (scalar, 1) }
+        let visible = scalar.visible
+        return (visible, width(of: visible))
+    }
+
+    private static func width(of scalar: Unicode.Scalar) -> Int {
         let value = scalar.value
         if value < 0x300 { return 1 }
         if (0x1160...0x11FF).contains(value) || (0xD7B0...0xD7FF).contains(value) { return 0 }

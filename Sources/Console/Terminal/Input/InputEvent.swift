@@ -1,5 +1,5 @@
 /// What a terminal reports.
-public enum InputEvent: Hashable, Sendable {
+package enum InputEvent: Hashable, Sendable {
     /// A key was pressed.
     case key(Key)
     /// Text was pasted. It comes as one event, so that it is never taken for keys; at most ``maxPasteLength`` bytes.
@@ -16,5 +16,5 @@ public enum InputEvent: Hashable, Sendable {
     case terminate(signal: Int32)
 
     /// Maximum length of a paste, bytes; the rest is dropped.
-    public static let maxPasteLength = 1 << 20
+    package static let maxPasteLength = 1 << 20
 }

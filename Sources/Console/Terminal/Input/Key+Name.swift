@@ -1,6 +1,8 @@
+import WarrenBasics
+
 extension Key {
     /// The key's name for the help and for `keys.yaml`: `a`, `space`, `enter`, `ctrl-d`, `F1`.
-    public var name: String {
+    package var name: String {
         switch self {
         case .character(" "): return "space"
         case .character(let character): return String(character)
@@ -15,7 +17,7 @@ extension Key {
     ///
     /// Control keys that a terminal cannot tell from others are refused: ctrl-i is Tab, ctrl-m and ctrl-j are Enter,
     /// ctrl-h is Backspace and ctrl-[ is Escape.
-    public init?(name: String) {
+    package init?(name: String) {
         if name.count == 1, let character = name.first {
             guard TextWidth.of(name) > 0, Self.isPrintable(character) else { return nil }
             self = .character(character)
@@ -41,7 +43,7 @@ extension Key {
     static let highestFunction = 24
 
     /// The control keys that cannot be bound, each with the key that a terminal cannot tell from it.
-    public static let indistinguishable: [(letter: Character, same: Key)] = [
+    package static let indistinguishable: [(letter: Character, same: Key)] = [
         ("i", .tab), ("m", .enter), ("j", .enter), ("h", .backspace), ("[", .escape),
     ]
 
@@ -58,7 +60,7 @@ extension Key {
     }
 
     static func isPrintable(_ character: Character) -> Bool {
-        character.unicodeScalars.allSatisfy { Sanitizer.visible($0).scalar == $0 }
+        character.unicodeScalars.allSatisfy { $0.visible == $0 }
     }
 
     private static let names: [(key: Key, name: String, others: [String])] = [

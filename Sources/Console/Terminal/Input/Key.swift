@@ -1,5 +1,5 @@
 /// A key as the console knows it, whatever bytes the terminal sends for it.
-public enum Key: Hashable, Sendable {
+package enum Key: Hashable, Sendable {
     /// A letter, digit, sign or space.
     case character(Character)
     /// Enter, on the main keys or the keypad.
@@ -32,7 +32,7 @@ public enum Key: Hashable, Sendable {
 
 extension Key: ExpressibleByExtendedGraphemeClusterLiteral {
     /// A character key, so that tables of keys read as they are typed.
-    public init(extendedGraphemeClusterLiteral value: Character) {
+    package init(extendedGraphemeClusterLiteral value: Character) {
         self = .character(value)
     }
 }

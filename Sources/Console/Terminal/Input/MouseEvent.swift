@@ -1,7 +1,5 @@
-/// Something done with the mouse.
-public struct MouseEvent: Hashable, Sendable {
-    /// What was done.
-    public enum Button: Hashable, Sendable {
+package struct MouseEvent: Hashable, Sendable {
+    package enum Button: Hashable, Sendable {
         /// The left button went down.
         case left
         /// The middle button went down.
@@ -17,14 +15,12 @@ public struct MouseEvent: Hashable, Sendable {
     }
 
     /// From 0 at the left.
-    public var column: Int
+    package var column: Int
     /// From 0 at the top.
-    public var row: Int
-    /// What was done.
-    public var button: Button
+    package var row: Int
+    package var button: Button
 
-    /// An event at a cell.
-    public init(column: Int, row: Int, button: Button) {
+    package init(column: Int, row: Int, button: Button) {
         self.column = column
         self.row = row
         self.button = button

@@ -1,5 +1,5 @@
 /// How many colours a terminal shows, from the fewest to the most.
-public enum ColorDepth: Int, Comparable, Sendable, CaseIterable {
+package enum ColorDepth: Int, Comparable, Sendable, CaseIterable {
     /// None, or `NO_COLOR` is set (https://no-color.org).
     case mono
     /// The eight ANSI colours; bright ones become bold.
@@ -11,11 +11,10 @@ public enum ColorDepth: Int, Comparable, Sendable, CaseIterable {
     /// Red, green and blue.
     case direct
 
-    /// A depth with fewer colours is less than one with more.
-    public static func < (left: ColorDepth, right: ColorDepth) -> Bool { left.rawValue < right.rawValue }
+    package static func < (left: ColorDepth, right: ColorDepth) -> Bool { left.rawValue < right.rawValue }
 
     /// The depth of a terminal: `colors` as its description has it, `isDirect` where colour numbers are RGB values.
-    public static func of(colors: Int, isDirect: Bool, noColor: String?) -> ColorDepth {
+    package static func of(colors: Int, isDirect: Bool, noColor: String?) -> ColorDepth {
         if let noColor, !noColor.isEmpty { return .mono }
         switch colors {
         case ..<8: return .mono
@@ -28,7 +27,7 @@ public enum ColorDepth: Int, Comparable, Sendable, CaseIterable {
     /// The terminal description to try instead of `term` if `COLORTERM` is `truecolor` or `24bit`. Such a terminal
     /// shows any colour, although it may call itself `xterm-256color` to suit programs on other machines. `nil` without
     /// such a `COLORTERM`, or if `NO_COLOR` is set.
-    public static func directTerm(for term: String, colorTerm: String?, noColor: String?) -> String? {
+    package static func directTerm(for term: String, colorTerm: String?, noColor: String?) -> String? {
         guard noColor?.isEmpty != false, let colorTerm, ["truecolor", "24bit"].contains(colorTerm.lowercased()),
             !term.hasSuffix("-direct")
         else { return nil }
@@ -44,7 +43,7 @@ public enum ColorDepth: Int, Comparable, Sendable, CaseIterable {
     /// With 16 colours or fewer, letters that would be hard to read on their background become black or white. A
     /// background becomes reverse video if there are no colours, or if it would look like `plain`, the background of
     /// the screen: otherwise a selection would be invisible.
-    public func adapt(_ style: Style, plain: Color = .default) -> Style {
+    package func adapt(_ style: Style, plain: Color = .default) -> Style {
         var style = style
         if self == .mono {
             if style.background != .default, style.background != plain { style.attributes.insert(.reverse) }
@@ -82,7 +81,7 @@ public enum ColorDepth: Int, Comparable, Sendable, CaseIterable {
 
     /// The nearest colour available. With 8 colours the result may still be a bright one: ``adapt(_:plain:)`` makes it
     /// bold.
-    public func nearest(_ color: Color) -> Color {
+    package func nearest(_ color: Color) -> Color {
         switch (self, color) {
         case (.mono, _), (_, .default): return .default
         case (.direct, .indexed(let index)) where index >= 8:

@@ -3,7 +3,7 @@ import CWarrenNcurses
 extension Screen {
     /// Shows a frame. Only the cells that differ from the last frame are sent to the terminal. A frame of another size
     /// is cut or filled up with blanks.
-    public func draw(_ frame: Frame) {
+    package func draw(_ frame: Frame) {
         assertOpen()
         let frame = frame.degraded(to: glyphs)
         if pairs.areExhausted {

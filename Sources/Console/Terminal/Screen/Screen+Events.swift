@@ -9,7 +9,7 @@ extension Screen {
 
     /// Waits until there is input, a signal or a call of ``Waker/wake()``, at most for `timeout`, and returns all input
     /// there is. The result is empty when the wait was ended by the waker or by time; `nil` waits without limit.
-    public func events(timeout: Duration? = nil) -> [InputEvent] {
+    package func events(timeout: Duration? = nil) -> [InputEvent] {
         assertOpen()
         var sources = [
             pollfd(fd: STDIN_FILENO, events: Int16(POLLIN), revents: 0),

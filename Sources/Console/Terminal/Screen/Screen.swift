@@ -16,20 +16,18 @@ import WarrenPOSIX
 ///
 /// A screen belongs to the thread that opened it; a call from another thread traps. While it is open, standard output
 /// and error go to the log file. ``close()`` restores the terminal, and so do `exit` and a trap.
-public final class Screen {
-    /// How a screen is opened.
-    public struct Options: Sendable {
+package final class Screen {
+    package struct Options: Sendable {
         /// Where standard output and error go while the screen is open, as a file of mode 0600; `nil` discards them.
-        public var logPath: String?
+        package var logPath: String?
         /// Whether clicks and the wheel are reported (the terminal's own selection then needs Shift).
-        public var hasMouse: Bool
+        package var hasMouse: Bool
         /// The colours to use at most; `nil` leaves it to the terminal and `NO_COLOR`.
-        public var colorDepth: ColorDepth?
+        package var colorDepth: ColorDepth?
         /// The message that is printed if the process ends on a trap, after the terminal was restored.
-        public var trapMessage: String
+        package var trapMessage: String
 
-        /// Options.
-        public init(
+        package init(
             logPath: String? = nil, hasMouse: Bool = true, colorDepth: ColorDepth? = nil,
             trapMessage: String = "The console crashed; the terminal has been restored.\n"
         ) {
@@ -43,12 +41,10 @@ public final class Screen {
     /// How long to wait after Escape for the rest of a key's sequence, in milliseconds.
     static let escapeDelay_ms: Int32 = 25
 
-    /// The terminal's extent.
-    public internal(set) var size: Size
-    /// The colours in use.
-    public let colorDepth: ColorDepth
+    package internal(set) var size: Size
+    package let colorDepth: ColorDepth
     /// What the terminal can draw beyond letters: choose a chart's drawing by it. Other glyphs in a frame are replaced.
-    public let glyphs: GlyphSet
+    package let glyphs: GlyphSet
 
     let waker: Waker
     let signals: Signals
@@ -69,23 +65,23 @@ public final class Screen {
     /// the signal mask: if another thread took such a signal, the process would end without restoring the terminal.
     ///
     /// Child processes inherit it too: reset their signal mask when starting them.
-    public static func blockSignals() {
+    package static func blockSignals() {
         var set = Signals.all
         pthread_sigmask(SIG_BLOCK, &set, nil)
     }
 
     /// Unblocks the signals on this thread, for a process that has closed its screen but not ended yet: nothing else
     /// handles them then.
-    public static func unblockSignals() {
+    package static func unblockSignals() {
         var set = Signals.all
         pthread_sigmask(SIG_UNBLOCK, &set, nil)
     }
 
     /// Whether standard input and output are a terminal, so that a screen can be opened at all.
-    public static var isAvailable: Bool { isatty(STDIN_FILENO) == 1 && isatty(STDOUT_FILENO) == 1 }
+    package static var isAvailable: Bool { isatty(STDIN_FILENO) == 1 && isatty(STDOUT_FILENO) == 1 }
 
     /// Opens the screen on standard input and output. ``blockSignals()`` must have been called.
-    public init(options: Options = Options(), waker: Waker) throws(ScreenError) {
+    package init(options: Options = Options(), waker: Waker) throws(ScreenError) {
         precondition(Signals.areBlocked, "Screen.blockSignals() comes first")
         let term = try Self.checkTerminal()
         setlocale(LC_ALL, "")
@@ -132,7 +128,7 @@ public final class Screen {
     }
 
     /// Restores the terminal. The screen cannot be used afterwards; closing it again does nothing.
-    public func close() {
+    package func close() {
         assertOwner()
         guard isOpen else { return }
         isOpen = false
@@ -147,11 +143,11 @@ public final class Screen {
 
     /// Restores the terminal and stops the process as ctrl-z does. When the process continues, the last frame is drawn
     /// again. Ask the user first if clients depend on this process.
-    public func suspend() { withoutScreen(Signals.stop) }
+    package func suspend() { withoutScreen(Signals.stop) }
 
     /// Restores the terminal for another program, such as an editor, and then draws the last frame again. A ctrl-c
     /// meanwhile is meant for that program.
-    public func lend<Value>(to work: () -> Value) -> Value {
+    package func lend<Value>(to work: () -> Value) -> Value {
         Signals.droppingTyped { withoutScreen(work) }
     }
 
@@ -167,7 +163,7 @@ public final class Screen {
     }
 
     /// What became of a text for the clipboard. Terminals do not report whether they took it.
-    public enum CopyResult: Hashable, Sendable {
+    package enum CopyResult: Hashable, Sendable {
         /// The terminal has got the text.
         case sent
         /// A multiplexer on another machine has got the text, and passes it on only if it is set up to.
@@ -177,7 +173,7 @@ public final class Screen {
     }
 
     /// Sends a text to the terminal's clipboard.
-    public func copy(_ text: String) -> CopyResult {
+    package func copy(_ text: String) -> CopyResult {
         assertOpen()
         let (term, isInScreen) = (Self.variable("TERM") ?? "", Self.variable("STY")?.isEmpty == false)
         guard !["linux", "dumb", "vt"].contains(where: term.hasPrefix),
@@ -188,13 +184,13 @@ public final class Screen {
     }
 
     /// Rings the terminal's bell. A terminal may flash or mark its tab instead.
-    public func ringBell() {
+    package func ringBell() {
         assertOpen()
         TerminalSequences.write([0x07], to: streams.terminal)
     }
 
     /// Draws the whole frame again, as ctrl-l does, after another program has written on the terminal.
-    public func redraw() {
+    package func redraw() {
         assertOpen()
         warren_clear_on_next_draw()
         let frame = shown

@@ -1,5 +1,5 @@
 /// Why a screen could not be opened.
-public enum ScreenError: Error, Hashable, Sendable {
+package enum ScreenError: Error, Hashable, Sendable {
     /// Standard input or output is a file or pipe.
     case notATerminal(stream: String)
     /// `TERM` is not set.
@@ -13,14 +13,13 @@ public enum ScreenError: Error, Hashable, Sendable {
 }
 
 extension ScreenError: CustomStringConvertible {
-    /// What happened and what to do.
-    public var description: String {
+    package var description: String {
         switch self {
         case .notATerminal(let stream): "\(stream) is not a terminal"
         case .missingTerm: "TERM is not set: set it to your terminal type, for instance TERM=xterm-256color"
         case .unknownTerm(let name):
             "no terminal description is installed for TERM=\(name) or for xterm: install ncurses-base"
-        case .tooSimple(let name): "TERM=\(name) cannot move its cursor, so there is nothing to draw a screen on"
+        case .tooSimple(let name): "TERM=\(name) does not support cursor movement, so the console cannot be drawn"
         case .system(let call, let code): "\(call) failed with error \(code)"
         }
     }

@@ -1,13 +1,13 @@
 /// Ends a screen's wait from any thread: a job has finished, a new sample is there.
 ///
 /// Any number of calls between two waits count as one.
-public final class Waker: Sendable {
+package final class Waker: Sendable {
     let pipe: SelfPipe
 
     /// A waker, to be given to a screen.
     /// - Throws: If the process may open no more files.
-    public init() throws(ScreenError) { pipe = try SelfPipe() }
+    package init() throws(ScreenError) { pipe = try SelfPipe() }
 
     /// Ends the wait that is under way, or the next one.
-    public func wake() { SelfPipe.send(0, to: pipe.writeEnd) }
+    package func wake() { SelfPipe.send(0, to: pipe.writeEnd) }
 }

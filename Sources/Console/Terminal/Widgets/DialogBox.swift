@@ -1,14 +1,12 @@
 /// A box over the rest of the screen.
-public struct DialogBox: Hashable, Sendable {
+package struct DialogBox: Hashable, Sendable {
     /// The text in the upper edge.
-    public var title: String
+    package var title: String
     /// The look of edge and inside.
-    public var style: Style
-    /// The look of the title.
-    public var titleStyle: Style
+    package var style: Style
+    package var titleStyle: Style
 
-    /// A box with a title.
-    public init(title: String, style: Style = .plain, titleStyle: Style? = nil) {
+    package init(title: String, style: Style = .plain, titleStyle: Style? = nil) {
         self.title = title
         self.style = style
         self.titleStyle = titleStyle ?? style.adding(.bold)
@@ -16,7 +14,7 @@ public struct DialogBox: Hashable, Sendable {
 
     /// Draws a box and clears its inside. Returns the area for the content.
     @discardableResult
-    public func draw(into frame: inout Frame, area: Rect) -> Rect {
+    package func draw(into frame: inout Frame, area: Rect) -> Rect {
         frame.fill(area, style: style)
         guard area.columns >= 2, area.rows >= 2 else {
             return Rect(column: area.column, row: area.row, columns: 0, rows: 0)

@@ -1,5 +1,5 @@
 /// What a terminal can draw beyond letters, from the fewest glyphs to the most.
-public enum GlyphSet: Int, Comparable, Sendable, CaseIterable {
+package enum GlyphSet: Int, Comparable, Sendable, CaseIterable {
     /// ASCII only: no UTF-8 locale, or a terminal from before it.
     case ascii
     /// Lines and blocks, as in the fonts of the Linux console.
@@ -7,11 +7,10 @@ public enum GlyphSet: Int, Comparable, Sendable, CaseIterable {
     /// Braille patterns, eight dots a cell.
     case braille
 
-    /// A set with fewer glyphs is less than one with more.
-    public static func < (left: GlyphSet, right: GlyphSet) -> Bool { left.rawValue < right.rawValue }
+    package static func < (left: GlyphSet, right: GlyphSet) -> Bool { left.rawValue < right.rawValue }
 
     /// The largest set for a kind of terminal (the value of `TERM`) and whether the locale is UTF-8.
-    public static func best(term: String, isUTF8: Bool) -> GlyphSet {
+    package static func best(term: String, isUTF8: Bool) -> GlyphSet {
         guard isUTF8 else { return .ascii }
         for prefix in ["vt1", "vt2", "vt3", "vt5", "ansi", "dumb", "sun", "cons25"] where term.hasPrefix(prefix) {
             return .ascii

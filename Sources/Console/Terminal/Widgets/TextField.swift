@@ -1,17 +1,16 @@
 /// A text being typed: one line, unless it ``takesLines``.
-public struct TextField: Hashable, Sendable {
-    /// What has been typed.
-    public var text: String { String(characters) }
+package struct TextField: Hashable, Sendable {
+    package var text: String { String(characters) }
     /// The place of the cursor, in characters from the start.
-    public private(set) var cursor: Int
+    package private(set) var cursor: Int
     /// Maximum number of characters; further input is ignored.
-    public var maximumLength: Int
+    package var maximumLength: Int
     /// Whether line ends and tabs are kept.
-    public let takesLines: Bool
+    package let takesLines: Bool
     private var characters: [Character]
 
     /// A field with a text and the cursor at its end.
-    public init(text: String = "", maximumLength: Int = 1_024, takesLines: Bool = false) {
+    package init(text: String = "", maximumLength: Int = 1_024, takesLines: Bool = false) {
         (self.maximumLength, self.takesLines) = (max(maximumLength, 0), takesLines)
         characters = []
         cursor = 0
@@ -19,14 +18,14 @@ public struct TextField: Hashable, Sendable {
     }
 
     /// The same field with a star for each character, to show a password.
-    public var masked: TextField {
+    package var masked: TextField {
         var field = self
         field.characters = characters.map { _ in "*" }
         return field
     }
 
     /// Inserts typed or pasted text at the cursor. Control characters are left out, in one line also line ends.
-    public mutating func insert(_ text: String) {
+    package mutating func insert(_ text: String) {
         let free = max(maximumLength - characters.count, 0)
         var taken: [Character] = []
         for character in text where taken.count < free {
@@ -45,7 +44,7 @@ public struct TextField: Hashable, Sendable {
     /// ctrl-k from the cursor on, ctrl-w deletes the word before it, ctrl-e goes to the end. With several lines,
     /// ctrl-n begins a new one, and the arrows move between them.
     @discardableResult
-    public mutating func handle(_ key: Key) -> Bool {
+    package mutating func handle(_ key: Key) -> Bool {
         switch key {
         case .character(let character): insert(String(character))
         case .control("n") where takesLines: insert("\n")
@@ -66,7 +65,7 @@ public struct TextField: Hashable, Sendable {
     }
 
     /// Each line as a field of its own, and the place of the one that has the cursor.
-    public var lines: (all: [TextField], cursor: Int) {
+    package var lines: (all: [TextField], cursor: Int) {
         let all = characters.split(separator: "\n", omittingEmptySubsequences: false)
         let fields = all.map { line in
             var field = self
@@ -84,7 +83,7 @@ public struct TextField: Hashable, Sendable {
     }
 
     /// Draws it in one row, scrolled so that the cursor shows; `hasFocus` puts the terminal's cursor there.
-    public func draw(
+    package func draw(
         into frame: inout Frame, column: Int, row: Int, width: Int, style: Style = .plain, hasFocus: Bool = true
     ) {
         guard width > 0 else { return }

@@ -38,7 +38,7 @@ package enum Change: Hashable, Sendable {
                 + (refuses
                     ? " At a length limit the queue refuses messages; publishers without confirms lose them." : "")
                 + (old.map { " Later changes to the policy \($0) no longer apply here." } ?? "")
-        case .addMember(let id, let node): return "Adds a member of \(id.name) on \(node)."
+        case .addMember(let id, let node): return "Adds a member to \(id.name) on \(node)."
         case .synchronise(let id): return "Copies \(id.name) to its mirrors. The queue is blocked meanwhile."
         case .spreadLeaders: return "Spreads the leaders over the nodes."
         }

@@ -57,7 +57,7 @@ package enum Rule: String, CaseIterable, Sendable, Codable {
         case .deliveryLimit: "A quorum queue has a delivery limit and no dead-letter exchange."
         case .deadLetterMissing: "A dead-letter exchange does not exist."
         case .deadLetterUnroutable: "Dead letters reach no queue."
-        case .deadLetterCycle: "Dead letters return to their queue without a rejection."
+        case .deadLetterCycle: "Dead letters loop back to their queue with no rejection."
         case .deadLetterUnsafe: "Dead letters go to a queue that is less safe than the source."
         case .deadLetterAtMostOnce: "A quorum queue dead-letters without waiting for a confirm."
         case .autoAck: "A consumer uses automatic acks."

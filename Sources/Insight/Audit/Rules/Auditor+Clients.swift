@@ -81,7 +81,7 @@ extension Auditor {
                     .noPrefetch, drops ? .warning : .note, queue, behind: behind,
                     loss: "A backlog goes into the consumer's memory at once; if it crashes, "
                         + (drops
-                            ? "all those messages come closer to the delivery limit, where they are dropped."
+                            ? "all those messages get closer to being dropped at the delivery limit."
                             : "nothing is lost, but all those messages are delivered again."),
                     remedy: "Set a prefetch in the client (basic.qos), such as 100."))
         }

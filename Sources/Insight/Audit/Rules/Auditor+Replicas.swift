@@ -64,7 +64,7 @@ extension Auditor {
                     .singleCopy, .warning, queue,
                     loss:
                         "Its messages are only on \(queue.info.node ?? "one node"): they are lost with that disk, and "
-                        + "while that node is down it takes no new ones.",
+                        + "the queue accepts none while that node is down.",
                     remedy: "Convert it to a quorum queue (warren messages convert)."))
         }
         guard hasPolicy else { return found }
@@ -91,7 +91,7 @@ extension Auditor {
         let hasNone = behind.count == mirrors.count
         let outcome =
             !hasNone
-            ? "they are lost if the nodes in sync fail"
+            ? "they are lost if the in-sync nodes fail"
             : promotesAny ? "they are lost if the leader fails" : "the queue is down if the leader fails"
         return found + [
             finding(

@@ -199,7 +199,7 @@ extension NodeEvidence {
         verdict.evidence =
             state == .stopped
             ? "is listed as not running"
-            : "does not answer \(observer); its own address is required to check if it is running"
+            : "does not answer \(observer); add its address to check whether it is running"
         return verdict
     }
 

@@ -122,6 +122,6 @@ package struct StillSafe: Sendable {
 
     private static func list(_ names: [String]) -> String {
         guard names.count > 2 else { return names.joined(separator: " and ") }
-        return names.prefix(2).joined(separator: ", ") + " and \(names.count - 2) more of the watched queues"
+        return names.prefix(2).joined(separator: ", ") + " and \((names.count - 2).counting("other watched queue"))"
     }
 }

@@ -1,3 +1,4 @@
+import WarrenBasics
 package import WarrenManagementModel
 
 /// The problems of a broker, and what could not be checked. This is the only place where a problem begins and ends.
@@ -40,8 +41,7 @@ package struct ProblemLog: Sendable, Codable {
     mutating func update(with findings: [Finding], _ facts: Facts) {
         let (now, wasQuiet) = (facts.now, open.isEmpty)
         var before = Dictionary(open.map { ($0.key, $0) }) { $1 }
-        var seen: Set<Problem.Key> = []
-        open = findings.filter { seen.insert($0.key).inserted }.map { finding in
+        open = findings.uniqued(on: \.key).map { finding in
             Problem(finding, continuing: before.removeValue(forKey: finding.key), facts)
         }
         let subjects = Set(open.filter { $0.foundAt == now && $0.severity > .info }.map(\.subject))

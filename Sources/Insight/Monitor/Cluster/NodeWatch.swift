@@ -1,3 +1,4 @@
+import WarrenBasics
 import WarrenDiagnosis
 import WarrenManagementModel
 
@@ -302,9 +303,8 @@ extension NodeWatch.Question {
             case .members:
                 if let queue { return .members(try await endpoint.members(of: queue)) }
                 // Prometheus also names the queues of vhosts that are closed to the user, so one of each is tried.
-                var vhosts: Set<ExactName> = []
-                for queue in await endpoint.quorumQueues().filter({ vhosts.insert($0.vhost.exact).inserted }).prefix(5)
-                {
+
+                for queue in await endpoint.quorumQueues().uniqued(on: \.vhost.exact).prefix(5) {
                     do throws(EndpointError) {
                         let members = try await endpoint.members(of: queue)
                         if members.count > 1 { return .members(members) }

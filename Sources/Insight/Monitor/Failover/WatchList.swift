@@ -1,3 +1,4 @@
+import WarrenBasics
 import WarrenDiagnosis
 package import WarrenManagementModel
 
@@ -48,8 +49,7 @@ struct WatchList: Hashable, Sendable {
     }
 
     private func unique(_ queues: [QueueID]) -> [QueueID] {
-        var seen: Set<QueueID> = []
-        return queues.filter { seen.insert($0).inserted }
+        return queues.uniqued()
     }
 
     /// Sets the user's choice; nil for the automatic one.

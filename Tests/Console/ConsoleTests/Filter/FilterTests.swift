@@ -147,7 +147,7 @@ func fieldFilterInThePanel() throws {
         monitor.queues.value = Page(items: items, page: 1, pageSize: 9, filteredCount: 10_000, totalCount: 10_000)
     }
     _ = state.update(.monitor(page), at: state.now)
-    #expect(state.lines[2].contains("filter unacked>=50  2 of this page match"))
+    #expect(state.lines[2].contains("filter unacked>=50  2 on this page match"))
     _ = state.press([.escape])
     _ = state.update(.monitor(Fixture.monitor()), at: state.now)
     #expect(state.queues.rows.count == 9)

@@ -16,7 +16,7 @@ extension Form {
         let fields: [Field] = [
             .text(.name).hint("for :context and --context, such as production"),
             .text(.address).hint("such as mq.example:15671 or https://mq.example; one for each node"),
-            .text(.user).hint("the password is asked for, and never saved"),
+            .text(.user).hint("Warren asks for the password and never saves it"),
             .text(.authorityFile).hint("only for a private certificate authority: its PEM file"),
             .text(.tunnel).hint("only if the address needs one: ssh -N -L 15673:localhost:15672 mq.example"),
             .flag(.readOnly, false).hint("blocks all changes to this broker"),

@@ -27,7 +27,7 @@ enum ContextRows {
 
     private static let healthMeaning =
         ContextLine.Health.allCases.filter { $0 != .answers }.map(\.rawValue).joined(separator: ", ")
-        + "; answers if this user may not see the nodes"
+        + "; 'answers' if this user cannot see the nodes"
 
     private static let figures: [Column<ContextRow>] = [
         .text("PRODUCT", 8, 7, "RabbitMQ, LavinMQ or Warren", \.line.glance?.capabilities.product.name)

@@ -1,6 +1,6 @@
 /// The list of contexts: one line for each context.
 package struct ContextsPanel: ListPanel, BackgroundPanel {
-    package static let title = PanelTitle(tab: "Contexts", summary: "all brokers of the configuration; enter switches")
+    package static let title = PanelTitle(tab: "Contexts", summary: "all configured brokers; enter switches")
     package static let isPerVhost = false
     package static let actions = PanelActions(list: [.addContext])
 

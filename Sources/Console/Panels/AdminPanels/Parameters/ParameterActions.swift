@@ -106,7 +106,7 @@ extension Form {
         let identity: [Field] = [
             .text(.name),
             .suggestion(.component, ListedParameter.global).completing(.fixed(components))
-                .hint("global for a parameter of the whole broker, which has no vhost"),
+                .hint("use 'global' for a broker-wide parameter (no vhost)"),
             .vhost(state.pageRequest.vhost ?? "/"),
         ]
         return Form(

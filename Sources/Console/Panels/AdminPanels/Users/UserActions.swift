@@ -56,7 +56,7 @@ struct UserChange: Hashable, Sendable {
         }
         if password == .removed { sentences.append("It loses its password: this console cannot log in any more.") }
         if case .new = password {
-            sentences.append("This console has the old password: start it again with the new one.")
+            sentences.append("This console still uses the old password: restart it with the new one.")
         }
         return sentences
     }

@@ -21,7 +21,7 @@ package struct UsersPanel: ListPanel {
         var detail = ObjectDetail()
         detail.add("tags", user.tags.isEmpty ? "none" : user.tags.joined(separator: " "))
         detail.add("management", user.managementWords)
-        detail.add("password", user.hasPassword ? "set" : "none: no login with a password")
+        detail.add("password", user.hasPassword ? "set" : "none: password login is disabled")
         if state.monitor.capabilities?.hasUserLimits != false {
             detail.add(limits: user.limits, named: ListedUser.limitNames)
         }

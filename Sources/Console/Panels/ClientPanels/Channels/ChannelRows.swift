@@ -2,7 +2,7 @@
 package enum ChannelRows {
     package static let columns: [Column<ChannelInfo>] = [
         .field("name", "the channel's full name", text: \.name).searched,
-        .name("CHANNEL", 21, "the client's name, else its product and address; and the channel's number", \.title),
+        .name("CHANNEL", 21, "the client's name (or product and address) and the channel number", \.title),
         .text("USER", 9, 5, "the user of its connection", \.user).field("user", "the connected user"),
         .text("MD", 2, 1, "C confirms, T transactions, F slowed down", mode).spelled {
             [

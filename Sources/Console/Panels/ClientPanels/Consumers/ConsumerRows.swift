@@ -19,7 +19,7 @@ enum ConsumerRows {
         .count("UNACK", 6, 0, "unacknowledged deliveries of its channel, which other consumers may share", \.unacked)
             .field("unacked", "unacknowledged deliveries of its channel").styled(.warning, if: \.isBlocked),
         .number(
-            "LAST ACK", 8, 0, "time without an ack while deliveries are unacknowledged; > at least; ! it has a problem"
+            "LAST ACK", 8, 0, "time without an ack while it holds messages; > means at least, ! marks a problem"
         ) {
             $0.ackWait.map { $0.length / .seconds(1) }
         }.written { waitText($0) + ($0.isBlocked ? "!" : "") }.styled(.warning, if: \.isBlocked),
@@ -30,7 +30,7 @@ enum ConsumerRows {
             .field("user", "the connected user"),
         .text("STATE", 8, 7, "the state that the broker reports: up, waiting, blocked …", \.info.activityStatus),
         .text("NODE", 18, 8, "the node it is connected to", \.info.channelDetails?.node).field("node"),
-        .field("active", "no while another is the single active consumer", flag: \.info.active),
+        .field("active", "'no' while another consumer is the single active one", flag: \.info.active),
         .field("exclusive", "whether it is the only consumer allowed on the queue", flag: \.info.exclusive),
     ]
 

@@ -70,7 +70,7 @@ extension PanelContext {
             var names: [String] = []
             for event in hit where event.kind == kind && !names.contains(event.subject) { names.append(event.subject) }
             guard let first = names.first else { return nil }
-            let text = names.count == 1 ? first : "\(first) and \(names.count - 1) more of the watched queues"
+            let text = names.count == 1 ? first : "\(first) and \((names.count - 1).counting("other watched queue"))"
             return (text, names.count)
         }
         if let lost = names(.leaderLost) {
@@ -153,7 +153,7 @@ extension FailoverPanel {
         let event = events[place(in: events)].event
         if let incident = recording(state.monitor).incidents.first(where: { $0.cause == event }) {
             show(incident, state.monitor)
-            return [.note("Showing this failure. \(state.keyName(of: .pause)) live")]
+            return [.note("Showing this failure. \(state.keyName(of: .pause)) returns to live data")]
         }
         return [.open(event.queue.map { .queue(QueueID(vhost: event.vhost ?? "/", name: $0)) } ?? .node(event.node))]
     }

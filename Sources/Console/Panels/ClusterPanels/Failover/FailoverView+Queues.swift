@@ -37,7 +37,7 @@ extension FailoverView {
         guard !rows.isEmpty else { return }
         let target = state.failover.target(state.monitor)
         let selected = rows.firstIndex { $0.id == target }
-        let top = TableWidget.offset(
+        let top = RowWindow.top(
             previous: 0, selected: selected ?? 0, visible: max(1, layout.queues.count / layout.queueHeight),
             count: rows.count)
         let height = layout.queueHeight

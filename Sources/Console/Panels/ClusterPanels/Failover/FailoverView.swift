@@ -155,7 +155,7 @@ enum FailoverView {
     private static func idleText(_ state: any PanelContext) -> String {
         guard !state.monitor.clusterLog.nodes.isEmpty else { return "No data about the cluster yet." }
         if let node = state.monitor.cluster.nodes.first(where: { $0.state == .draining }) {
-            return "\(node.name) is in maintenance: its members of quorum queues are stopped."
+            return "\(node.name) is in maintenance: its quorum queue members are stopped."
         }
         guard !state.monitor.cluster.hasUnknownNodes else { return "The state of some nodes is not known." }
         guard state.monitor.injectsFaults else {

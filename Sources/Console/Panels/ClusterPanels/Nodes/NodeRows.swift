@@ -64,8 +64,8 @@ package enum NodeRows {
         .count("RUNQ", 5, 11, "processes waiting to run", \.info.runQueue).field("runq"),
         .text("ALARM", 11, 0, "memory, disk, partition; - for none") { alarmText($0.info) }
             .styled(.critical) { !alarms($0.info).isEmpty },
-        .field("memory-alarm", "whether publishers are blocked for memory", flag: \.info.memAlarm),
-        .field("disk-alarm", "whether publishers are blocked for disk space", flag: \.info.diskFreeAlarm),
+        .field("memory-alarm", "whether a memory alarm blocks publishers", flag: \.info.memAlarm),
+        .field("disk-alarm", "whether a disk alarm blocks publishers", flag: \.info.diskFreeAlarm),
         .field("partitions", "nodes that it cannot reach", count: \.info.partitions.count),
     ]
 
@@ -124,7 +124,7 @@ package enum NodeWords {
         case .minority:
             return "in a minority: it \(context.evidence(of: node.name) ?? "has closed all client connections")."
         case let state? where [.stray, .degraded, .unknown].contains(state):
-            return "\(state.rawValue): it \(context.evidence(of: node.name) ?? "is in no recent answer")."
+            return "\(state.rawValue): it \(context.evidence(of: node.name) ?? "is missing from recent responses")."
         case .starting: return "starting: it accepts clients once it has caught up."
         case .down where context.isHearsay(node.name):
             return "down: it \(context.evidence(of: node.name) ?? "is missing")."
@@ -132,7 +132,7 @@ package enum NodeWords {
         case .stopped: return "stopped on purpose: its classic queues are unavailable until it is back."
         case .silent: return "silent: it \(context.evidence(of: node.name) ?? "does not answer")."
         case .cutOff where context.partition == nil || !node.partitions.isEmpty:
-            return "cut off: it \(context.evidence(of: node.name) ?? "does not reach the others")."
+            return "cut off: it \(context.evidence(of: node.name) ?? "cannot reach the others")."
         case .cutOff:
             return
                 "cut off\(context.partition.map { " (partition: \($0))" } ?? ""): its clients wait and get no confirms."

@@ -73,8 +73,11 @@ package struct AuditPanel: ListPanel {
 private let auditColumns: [Column<AuditResults.Item>] = [
     .searched(\.ref.name),
     .name("OBJECT", 21, "the queue, exchange, client or node that has the weakness", \.title).keptWhole,
-    .text("GRADE", 5, 2, "of the queue: A no finding, B notes, C a warning, D several, F critical", \.grade?.rawValue)
-        .field("grade", "the grade of its queue, A to F").styled { $0.grade?.role ?? .dim },
+    .text(
+        "GRADE", 5, 2, "the queue's grade: A no findings, B notes, C a warning, D several, F critical",
+        \.grade?.rawValue
+    )
+    .field("grade", "the grade of its queue, A to F").styled { $0.grade?.role ?? .dim },
     .count(
         "SEVERITY", 9, 0, "critical: lost now or at a restart; warning: after a rare event; note: probably intended",
         \.level.rank

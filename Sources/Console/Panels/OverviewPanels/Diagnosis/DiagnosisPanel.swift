@@ -156,8 +156,7 @@ extension PanelContext {
             let cause = selectedProblem?.problem.cause,
             cause.remedies.contains(where: { $0.action == .closeConnection })
         else { return [] }
-        var seen: Set<String> = []
-        return cause.clients.filter { seen.insert($0.connection).inserted }
+        return cause.clients.uniqued(on: \.connection)
     }
 
     /// The name of a problem's subject, after its vhost if another problem's subject has the same name.

@@ -69,7 +69,7 @@ extension Mutation {
                 let verdict =
                     state.drills.entries.filter { drills.contains($0.drill) }.compactMap(\.report?.verdict).max()
                     ?? .unfinished
-                let text = "\(drills.count == 1 ? "drill" : "the worst of") \(title): \(verdict.rawValue)"
+                let text = "\(drills.count == 1 ? "drill" : "worst result of") \(title): \(verdict.rawValue)"
                 return [end, .status(StatusMessage(outcome: verdict >= .unfinished ? .failed : .accepted, text: text))]
             })
     }

@@ -92,9 +92,8 @@ package struct OverviewPanel: BackgroundPanel {
     package static func queuesToRead(_ state: any PanelContext) -> [QueueID] {
         let own = state[Self.self]
         let shown = [DashboardBox.queues, .unacked].flatMap { slots(of: $0, state).map(\.ref.id) }
-        var seen: Set<QueueID> = []
         let chosen = own.chosenRows[.queues].map { [$0.id] } ?? []
-        return (chosen + shown + own.ranking.candidates).filter { seen.insert($0).inserted }
+        return (chosen + shown + own.ranking.candidates).uniqued()
     }
 
     // MARK: Focus and selection

@@ -121,7 +121,7 @@ extension BlastRadius {
             ]
             if let rate = exchange?.publishIn?.rate, rate > 0 {
                 sentences.append(
-                    "\(Figures.rate(rate))/s are published to it. The publishers' channels will be closed.")
+                    "It receives \(Figures.rate(rate)) messages/s. The publishers' channels will be closed.")
             }
             return sentences
         }

@@ -111,7 +111,7 @@ struct RouteTester: PanelDialog {
         guard route.isExact else {
             return (
                 "Unknown: the message goes through an exchange whose routing Warren cannot predict."
-                    + (certain.isEmpty ? "" : " It is bound for at least " + reached), .warning
+                    + (certain.isEmpty ? "" : " It reaches at least " + reached), .warning
             )
         }
         return certain.isEmpty

@@ -39,7 +39,7 @@ extension Precondition {
 
     fileprivate static let unreadMessages = Precondition {
         $0.feed?.hasUnread != true
-            ? "this is for a queue with more messages than the browser has read"
+            ? "only available if the queue has messages that the browser has not read"
             : $0.copiesDirectory == nil ? "copies of messages are switched off for this broker" : nil
     }
 }

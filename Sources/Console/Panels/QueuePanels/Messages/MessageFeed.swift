@@ -164,7 +164,8 @@ extension MessageFeed {
             return RowDescription(text: text, role: .warning)
         case (.running, .queue) where hasUnread:
             return RowDescription(
-                text: "No consumer gets them for now. \(key(.takeAll)) moves the whole queue to a file for searching.",
+                text:
+                    "Consumers cannot get them for now. \(key(.takeAll)) moves the whole queue to a file for searching.",
                 role: .dim)
         case (.running, .queue):
             return RowDescription(
@@ -181,7 +182,7 @@ extension MessageFeed {
             let text = isTail ? "Paused: the broker drops new copies meanwhile." : "More is read as you move down."
             return RowDescription(text: "\(text) \(key(.last)) follows the newest.", role: isTail ? .warning : .dim)
         case (.running, .stream):
-            let text = log.received == 0 ? "No message at or after this start yet." : "New messages appear at the end."
+            let text = log.received == 0 ? "No messages from this position on yet." : "New messages appear at the end."
             return RowDescription(text: "\(text) Reading does not remove messages.", role: .dim)
         case (.running, .tail(let order)): return words(order, changeKey: key(.changeReading))
         }

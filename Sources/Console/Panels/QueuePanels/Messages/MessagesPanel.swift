@@ -50,7 +50,7 @@ extension Action {
     /// The Exchanges panel offers it.
     static let tail = Action(
         name: "tail", defaultKeys: ["m"], label: "tail",
-        description: "watch copies of the messages that pass the exchange",
+        description: "watch copies of messages passing through the exchange",
         group: .change, isDangerous: true, needsSelection: true, needs: [.tailable], footerRank: 3, naming: .target,
         run: { state in
             state.act(on: state.targetExchange) { [.form(.tail(TailOrder(exchange: $0), at: state.now))] }

@@ -41,7 +41,7 @@ struct MessagesLayout {
 
     /// The first row on the screen.
     func top(of log: MessageLog) -> Int {
-        TableWidget.offset(previous: log.top, selected: log.cursor, visible: rows.count, count: log.rows.count)
+        RowWindow.top(previous: log.top, selected: log.cursor, visible: rows.count, count: log.rows.count)
     }
 }
 
@@ -195,7 +195,7 @@ enum MessagesPanelView {
             key: state.keyName(of: .switchToGroups), note: "\(state.keyName(of: .groupBy)) groups by something else",
             isFocused: feed.isInGroups
         ).drawBorder(in: area, &canvas)
-        let top = TableWidget.offset(previous: 0, selected: log.groupCursor, visible: rows, count: log.groups.count)
+        let top = RowWindow.top(previous: 0, selected: log.groupCursor, visible: rows, count: log.groups.count)
         canvas.draw(in: area.inset(columns: 1, rows: 1)) { canvas in
             let (meter, figure) = (canvas.size.columns / 8, (log.groups.first?.count ?? 0).grouped.count)
             for (row, group) in log.groups.dropFirst(top).prefix(rows).enumerated() {

@@ -37,7 +37,7 @@ extension Form {
     /// The same for the messages that are chosen in the browser; with `body`, for one that was edited.
     package static func move(_ choice: MessageChoice, body: [UInt8]? = nil, copies: String?, at now: Duration) -> Form {
         let sendsBack = choice.messages.allSatisfy { $0.failure != nil }
-        let summary = choice.words + (body.map { " It gets the new body of \($0.count.counting("byte"))." } ?? "")
+        let summary = choice.words + (body.map { " It gets the new body (\($0.count.counting("byte")))." } ?? "")
         let own = !sendsBack && (body != nil && choice.holder != nil || choice.file != nil) ? choice.from.name : ""
         return Form(
             body == nil ? "Move messages of \(choice.from.name)" : "Publish the edited message", verb: "Start",
@@ -72,7 +72,7 @@ extension Form {
 
     /// The switch with which the user declines a safety copy; none if no copy may be kept.
     static func safetyField(_ copies: String?) -> [Field] {
-        let hint = "Saves any message that the broker could drop because of this."
+        let hint = "Saves any message that this action could make the broker drop."
         return copies == nil ? [] : [.flag(.safetyCopy, true).hint(hint)]
     }
 

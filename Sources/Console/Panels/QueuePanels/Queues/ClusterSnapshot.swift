@@ -84,7 +84,7 @@ package struct ClusterSnapshot: Hashable, Sendable {
             sentences.append("Data that was not synced to disk is lost. Confirmed messages were synced.")
         }
         if case .link(_, _, .cut) = fault {
-            sentences.append("Clients of either node may not reach the queues that the other one leads.")
+            sentences.append("Clients on either node may be unable to reach queues led by the other.")
         }
         if case .link(_, _, .slow) = fault {
             sentences.append("Confirms that need both nodes take \(LinkFault.slowMilliseconds) ms longer each way.")

@@ -85,7 +85,7 @@ extension PanelContext {
         let loss =
             change == .purge
             ? "Purges \(figure(ready)) ready; \(figure(unacked)) unacked stay"
-            : "Deletes them with \(figure(ready)) ready and \(figure(unacked)) unacked"
+            : "Deletes the queues with \(figure(ready)) ready and \(figure(unacked)) unacked"
         let held = marked.reduce(0) { $0 &+ $1.heldBack }
         var others = BlastRadius.sentences(heldBack: held, isPurge: change == .purge)
         if let leftOut, let reason = refusal(leftOut) {

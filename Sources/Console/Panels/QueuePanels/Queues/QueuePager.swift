@@ -107,7 +107,7 @@ struct QueuePager: ListArranger {
         if !list.filter.isEmpty {
             parts.append((filter.isEmpty ? "filter \(list.filter)" : filter.words, .badge))
             if counted.map({ $0.filter != list.filter }) ?? isLocal, !scope.isWhole {
-                parts.append(("\(list.rows.count.grouped) of this page match", .warning))
+                parts.append(("\(list.rows.count.grouped) on this page match", .warning))
             }
         }
         parts += counted?.summary(state) ?? []

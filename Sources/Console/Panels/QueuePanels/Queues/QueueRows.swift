@@ -58,7 +58,7 @@ enum QueueRows {
             }.trends { $0.trend(endingAt: $0.seenAt)($1) }),
         .init(
             ofRow: .number(
-                "NET/s", 6, 2, "the change of the ready messages per second, over the last minute", \.outlook.net
+                "NET/s", 6, 2, "change in ready messages per second, over the last minute", \.outlook.net
             ).written(\.outlook.netText).dimmedIfZero.field("net")),
         .init(
             ofRow: .number("OUTLOOK", 12, 5, "when it will be full or empty if the trend continues", \.outlook.urgency)
@@ -124,7 +124,7 @@ enum QueueRows {
                 .from(wide).styled(.dim), by: .node),
         .init(.text("POLICY", 12, 12, "the policy that applies") { $0.policy }.field("policy").from(wide).styled(.dim)),
         .init(
-            .picture("UTIL", 5, 13, "consumer utilisation: the share of time in which the queue could deliver at once")
+            .picture("UTIL", 5, 13, "consumer utilisation: the share of time the queue could deliver immediately")
                 .aligned(right: true).from(wide).styled(.dim) { $0.consumerUtilisation == nil }
                 .written { $0.consumerUtilisation.map { Figures.percent(min($0, 1)) + "%" } }),
         .init(.field("durable", "whether it survives a restart", flag: { $0.durable })),

@@ -13,8 +13,9 @@ extension Action {
                 let members = queue.members ?? []
                 let nodes = state.monitor.cluster.nodes.map(\.name).filter { !members.contains($0) }
                 let count = members.count
-                let warning = count % 2 == 1 ? "\(count + 1) members survive no more failures than \(count)." : nil
-                return state.chooseNode(among: nodes, "Add a member of \(queue.name)", verb: "Add", warning: warning) {
+                let warning =
+                    count % 2 == 1 ? "\(count + 1) members tolerate the same number of failures as \(count)." : nil
+                return state.chooseNode(among: nodes, "Add a member to \(queue.name)", verb: "Add", warning: warning) {
                     .addReplica(queue.id, node: $0)
                 }
             }
@@ -29,7 +30,7 @@ extension Action {
             state.act(on: state.knownQueue) { queue in
                 let nodes = state.removableMembers(of: queue)
                 return state.chooseNode(
-                    among: nodes, "Remove a member of \(queue.name)", verb: "Remove",
+                    among: nodes, "Remove a member from \(queue.name)", verb: "Remove",
                     warning: "With fewer members the queue survives fewer failures."
                 ) { .removeReplica(queue.id, node: $0) }
             }
@@ -94,7 +95,7 @@ extension Mutation {
     static func addReplica(_ id: QueueID, node: String) -> Mutation {
         Mutation(
             words: Words(
-                verb: "add member to", inProgress: "Adding a member of", noun: "queue", title: "\(id.name) on \(node)"),
+                verb: "add member to", inProgress: "Adding a member to", noun: "queue", title: "\(id.name) on \(node)"),
             target: id,
             logged: ["node": .string(node)],
             perform: { context throws(EndpointError) in

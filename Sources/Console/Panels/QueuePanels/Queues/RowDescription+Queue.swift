@@ -26,7 +26,7 @@ extension RowDescription {
             return "a delay queue, no consumer needed: messages wait \(time), then go to \(queue.deadLetterTarget)."
         case .session:
             let end =
-                rules.expires.map { " Its session ends after \(Figures.age(.milliseconds($0))) without it." } ?? ""
+                rules.expires.map { " Its session ends after \(Figures.age(.milliseconds($0))) offline." } ?? ""
             return
                 "MQTT client \(queue.mqttClient ?? "") is not connected; its session keeps \(Figures.messages(queue.messagesReady ?? 0)).\(end)"
         case .buffer: return "a buffer, no consumer needed: it keeps the latest messages and drops older ones."

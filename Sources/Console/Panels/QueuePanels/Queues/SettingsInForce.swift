@@ -97,7 +97,7 @@ struct SettingsInForce {
             return "the \(source == .policy ? "argument" : "policy")'s \(holding) takes precedence"
         }
         switch setting {
-        case "alternate-exchange": return "only an exchange has it"
+        case "alternate-exchange": return "it only applies to exchanges"
         case "overflow" where !rules.limitsLength && !rules.wantsAtLeastOnce: return "the queue has no length limit"
         case "overflow" where value == "reject-publish-dlx" && !rules.refusesWhenFull:
             return "a quorum queue drops its oldest messages instead"

@@ -5,7 +5,7 @@ enum StreamRows {
         .field("vhost", "the vhost it is in", text: \.queue.vhost),
         .name("STREAM", 20, "the stream's name", \.queue.name).keptWhole,
         .count(
-            "MSGS", 6, 0, "the messages that it keeps, and on RabbitMQ the offsets that readers have stored",
+            "MSGS", 6, 0, "the messages that it keeps; RabbitMQ also counts readers' stored offsets",
             \.queue.messages
         ).field("messages", "the messages that it keeps"),
         .number(

@@ -44,7 +44,7 @@ struct HoardingConsumer: Rule {
     var clients: [Client] { client.map { [$0] } ?? [] }
 
     var summary: String {
-        "\(client?.name ?? "one consumer") holds \(held.counting("message")) for lack of a prefetch limit, while \(others.counting("other")) \(others == 1 ? "is" : "are") idle"
+        "\(client?.name ?? "one consumer") holds \(held.counting("message")) because it has no prefetch limit, while \(others.counting("other")) \(others == 1 ? "is" : "are") idle"
     }
 
     var evidence: [String] {

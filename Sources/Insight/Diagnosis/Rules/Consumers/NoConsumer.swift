@@ -59,10 +59,10 @@ struct NoConsumer: Rule {
     var summary: String {
         let backlog = "\(ready.grouped) ready" + (growthPerSecond > 0 ? ", +\(growthPerSecond.perSecond)" : "")
         if wasConsumed { return "its consumers have been gone for \(secondsAlone.asAge): \(backlog)" }
-        if let displacement { return "nothing leaves it: \(displacement.clause); \(backlog)" }
+        if let displacement { return "no messages leave it: \(displacement.clause); \(backlog)" }
         if mayBeDelayQueue {
             return
-                "no consumer, and nothing expires: a long expiration at its head may hold back the other messages; \(backlog)"
+                "no consumer, and nothing expires: a first message with a long TTL may hold back the others; \(backlog)"
         }
         return growthPerSecond > 0 ? "nothing reads it, and it keeps filling: \(backlog)" : "no consumer: \(backlog)"
     }

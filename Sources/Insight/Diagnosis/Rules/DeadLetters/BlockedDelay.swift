@@ -41,7 +41,7 @@ struct BlockedDelay: Rule {
     }
 
     var summary: String {
-        "a long expiration at its head \(usualSeconds == nil ? "may hold" : "holds") back \((ready - 1).counting("message")): none has left for \(blockedSeconds.asAge)"
+        "a first message with a long TTL \(usualSeconds == nil ? "may hold" : "holds") back \((ready - 1).counting("message")): none has left for \(blockedSeconds.asAge)"
     }
 
     var evidence: [String] {

@@ -101,7 +101,7 @@ struct DeadLettersArriving: Rule {
             case nil: origins.isEmpty ? "failed messages" : "failed messages from"
             }
         let share = origins.first?.share.flatMap { $0 == 0 ? nil : " (\(Figures.percent($0))% of its messages)" } ?? ""
-        return "grows by \(perSecond.perSecond) with \(from)"
+        return "grows by \(perSecond.perSecond) due to \(from)"
             + (origins.isEmpty ? "" : " \(origins.map(\.queue).listed)\(origins.count == 1 ? share : "")")
     }
 

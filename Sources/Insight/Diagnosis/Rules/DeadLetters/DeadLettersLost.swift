@@ -63,7 +63,7 @@ struct DeadLettersLost: Rule {
 
     var evidence: [String] {
         [
-            "Of \(deliveriesPerSecond.perSecond) that are delivered, \(perSecond.perSecond) are never acknowledged, and are no longer in the queue."
+            "Deliveries run at \(deliveriesPerSecond.perSecond); of these, \(perSecond.perSecond) leave the queue without being acknowledged."
         ]
     }
 

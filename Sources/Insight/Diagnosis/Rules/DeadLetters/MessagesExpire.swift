@@ -49,9 +49,9 @@ struct MessagesExpire: Rule {
 
     var evidence: [String] {
         [
-            "\(inPerSecond.perSecond) are published and \(outPerSecond.perSecond) delivered\(perSecond == nil ? "." : ", and the rest is not in the queue.")",
+            "\(inPerSecond.perSecond) are published and \(outPerSecond.perSecond) delivered\(perSecond == nil ? "." : "; the rest are no longer in the queue.")",
             ttlSeconds.map { "Its message TTL is \($0.asAge)." }
-                ?? "The queue has no TTL and no limit that explains it, so the messages have their own expiration.",
+                ?? "No queue TTL or limit explains this, so the messages must have their own expiration.",
         ]
     }
 

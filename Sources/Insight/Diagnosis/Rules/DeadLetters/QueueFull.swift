@@ -73,7 +73,8 @@ struct QueueFull: Rule {
                     : "each new message \(fate.isLost ? "drops" : "dead-letters") the oldest")
         }
         if refuses { return full + "refuses publishes at \(rate)" }
-        return full + (fate.isLost ? "drops its oldest and loses \(rate)" : "dead-letters its oldest, \(rate)")
+        return full
+            + (fate.isLost ? "drops its oldest messages at \(rate)" : "dead-letters its oldest messages at \(rate)")
     }
 
     var evidence: [String] {
