@@ -99,7 +99,8 @@ private struct RandomRoutes {
         try await channel.call(all: queues.map { QueueDeclare(queue: $0, exclusive: true) })
         for _ in 0..<10 {
             let source = any([0, 0, 1, 2, 3])
-            let key = types[source] == "topic" ? key(["a", "b", "*", "#", ""]) : key()
+            // RabbitMQ 4.3.6 refuses a binding with three #.
+            let key = (types[source] == "topic" ? key(["a", "b", "*", "#", ""]) : key()).replacing("#.#.#", with: "#.#")
             var match = types[source] == "headers" ? headers() : [:]
             if types[source] == "headers" { match["x-match"] = any([nil, "all", "any", "all-with-x", "any-with-x"]) }
             let arguments = FieldTable(json: match)

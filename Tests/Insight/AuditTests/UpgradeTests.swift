@@ -109,6 +109,17 @@ struct UpgradeTests {
         #expect(try checklist(survey(cluster, queues: queues), to: "4.3").items.isEmpty)
     }
 
+    // Seen with RabbitMQ 4.3.6, which refuses such a binding with 406; 4.2.5 accepts it.
+    @Test("a topic exchange that is bound with three # is named before 4.3")
+    func wildcards() throws {
+        var broker = try survey(["4.2.5"])
+        for (name, type, key) in [("a", "topic", "#.eu.#.paid.#"), ("b", "topic", "#.eu.#"), ("c", "direct", "#.#.#")] {
+            broker.exchanges.append(try decoded(#"{"vhost":"/","name":"\#(name)","type":"\#(type)"}"#))
+            broker.bindings.append(BindingInfo(vhost: "/", source: name, destination: "q", routingKey: key))
+        }
+        #expect(try checklist(broker, to: "4.3").found == ["topic-wildcards a"])
+    }
+
     @Test("where a losing policy sets a dead-letter exchange, the audit and the checklist name the conflict")
     func conflict() throws {
         let policies = [

@@ -5,7 +5,7 @@ package struct UpgradeChecklist: Sendable {
     /// One object that a rule has found.
     package struct Item: Hashable, Sendable {
         package enum Kind: String, Sendable {
-            case flag, node, connection, queue, policy
+            case flag, node, connection, exchange, queue, policy
             case operatorPolicy = "operator policy"
         }
 

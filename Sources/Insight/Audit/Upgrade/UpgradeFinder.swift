@@ -1,3 +1,4 @@
+import WarrenBasics
 import WarrenManagementModel
 import WarrenTopology
 
@@ -60,6 +61,17 @@ struct UpgradeFinder {
             return queues(rule) { $0.arguments["x-queue-master-locator"] != nil }
                 + survey.policies.filter { $0.definition["queue-master-locator"] != nil }.map { item(rule, $0) }
         case .queueVersion: return queues(rule) { $0.arguments["x-queue-version"] == 1 }
+        case .topicWildcards:
+            return auditor.routing.exchanges.values.filter { $0.type == "topic" }.compactMap { exchange in
+                let keys = exchange.bindings.map(\.routingKey).filter {
+                    $0.split(separator: ".").count { $0 == "#" } > 2
+                }
+                return keys.isEmpty
+                    ? nil
+                    : Item(
+                        rule: rule, kind: .exchange, id: exchange.info.id,
+                        detail: "bound with " + Figures.some(keys.distinctNames))
+            }
         case .transientQueue: return queues(rule) { $0.durable == false && $0.exclusive != true }
         case .mirroredQueue:
             return mirrored.map { queue in

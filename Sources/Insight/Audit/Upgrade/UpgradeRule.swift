@@ -9,6 +9,7 @@ package enum UpgradeRule: String, CaseIterable, Sendable {
     case globalQoS = "global-qos"
     case masterLocator = "queue-master-locator"
     case queueVersion = "queue-version"
+    case topicWildcards = "topic-wildcards"
     case transientQueue = "transient-queue"
     case mirroredQueue = "mirrored-queue"
     case mirroringPolicy = "mirroring-policy"
@@ -30,7 +31,7 @@ package enum UpgradeRule: String, CaseIterable, Sendable {
     package var impact: Impact {
         switch self {
         case .experimentalKhepri, .oldPatch, .requiredFlag, .transientQueue, .mirroringPolicy: .node
-        case .smallFrameMax, .globalQoS, .masterLocator, .queueVersion: .client
+        case .smallFrameMax, .globalQoS, .masterLocator, .queueVersion, .topicWildcards: .client
         case .mirroredQueue, .mirroringKeys, .deliveryLimit, .ramNode: .behaviour
         case .stableFlag: .risk
         }
@@ -81,6 +82,12 @@ package enum UpgradeRule: String, CaseIterable, Sendable {
             )
         case .queueVersion:
             ("RabbitMQ 4.3 refuses a declaration with x-queue-version=1.", "Remove the argument.", notes + "v4.3.0")
+        case .topicWildcards:
+            (
+                "From 4.3.5 on, RabbitMQ refuses to bind to a topic exchange with a key that has more than two # wildcards.",
+                "Bind with several keys that have fewer wildcards.",
+                "https://github.com/rabbitmq/rabbitmq-server/blob/v4.3.5/deps/rabbit/src/rabbit_exchange_type_topic.erl"
+            )
         case .transientQueue:
             (
                 "RabbitMQ 4.3 denies transient queues that are not exclusive: a node does not join while one exists, and clients "

@@ -192,6 +192,7 @@ extension UpgradeChecklist.Item {
         case .queue: .queue(id)
         case .policy: .policy(id)
         case .operatorPolicy: .operatorPolicy(id)
+        case .exchange: .exchange(id)
         }
     }
 }
