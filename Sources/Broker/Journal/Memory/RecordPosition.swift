@@ -3,13 +3,13 @@
 /// A position is an address, not an identity: it changes when a message leaves memory and is read back. A message is
 /// identified by its queue and its sequence in it.
 @frozen
-package struct RecordPosition: Hashable, BitwiseCopyable, Sendable {
+public struct RecordPosition: Hashable, BitwiseCopyable, Sendable {
     /// The segment in the upper 32 bits, the byte in the lower.
-    package let rawValue: UInt64
+    public let rawValue: UInt64
 
     /// The position that a raw value stands for.
     @inlinable
-    package init(rawValue: UInt64) { self.rawValue = rawValue }
+    public init(rawValue: UInt64) { self.rawValue = rawValue }
 
     @inlinable
     init(segment: Int, offset: Int) {
@@ -18,9 +18,9 @@ package struct RecordPosition: Hashable, BitwiseCopyable, Sendable {
 
     /// Index of the segment.
     @inlinable
-    package var segment: Int { Int(truncatingIfNeeded: rawValue >> 32) }
+    public var segment: Int { Int(truncatingIfNeeded: rawValue >> 32) }
 
     /// Byte at which the record starts in its segment.
     @inlinable
-    package var offset: Int { Int(truncatingIfNeeded: rawValue & 0xFFFF_FFFF) }
+    public var offset: Int { Int(truncatingIfNeeded: rawValue & 0xFFFF_FFFF) }
 }

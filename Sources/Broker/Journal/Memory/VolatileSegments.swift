@@ -7,10 +7,10 @@
 /// A record that outlives its neighbours keeps a whole segment in memory. Its owner may `relocate` it when it `isLone`.
 ///
 /// Not thread-safe: it belongs to one node's loop.
-package final class VolatileSegments {
+public final class VolatileSegments {
     /// Bytes of an ordinary segment: a little over a MiB, so that four pieces of a quarter MiB fit with their headers.
     /// A larger record gets a segment of its own.
-    package static let segmentBytes = 1 << 20 + 4096
+    public static let segmentBytes = 1 << 20 + 4096
     /// Empty segments kept for reuse instead of being given back to the system.
     static let sparesKept = 8
     @usableFromInline static let headerBytes = 8
@@ -47,16 +47,16 @@ package final class VolatileSegments {
     private var relocationSlot: Int?
 
     /// Memory held, spare segments included, in bytes.
-    package private(set) var residentBytes = 0
+    public private(set) var residentBytes = 0
 
     /// Memory held without the spare segments, in bytes.
-    package var occupiedBytes: Int { residentBytes - spares.count * Self.segmentBytes }
+    public var occupiedBytes: Int { residentBytes - spares.count * Self.segmentBytes }
 
     /// Bytes of the records and parts of bodies that are not released yet.
-    package var liveBytes: Int { (0..<slotCount).reduce(0) { $0 + segments[$1].live } }
+    public var liveBytes: Int { (0..<slotCount).reduce(0) { $0 + segments[$1].live } }
 
     /// Empty, with one segment ready.
-    package init() {
+    public init() {
         slotCapacity = 16
         segments = .allocate(capacity: slotCapacity)
         active = 0
@@ -73,7 +73,7 @@ package final class VolatileSegments {
 
     /// Makes room for a record of `byteCount` bytes, held by one reference. The bytes are not initialised.
     @inlinable
-    package func allocate(_ byteCount: Int) -> RecordPosition {
+    public func allocate(_ byteCount: Int) -> RecordPosition {
         let size = (byteCount + Self.headerBytes + 7) & ~7
         if segments[active].used + size > segments[active].capacity { makeRoom(size) }
         let slot = active
@@ -87,14 +87,14 @@ package final class VolatileSegments {
 
     /// The record's bytes, valid until its last release.
     @inlinable
-    package func bytes(of record: RecordPosition) -> UnsafeMutableRawPointer {
+    public func bytes(of record: RecordPosition) -> UnsafeMutableRawPointer {
         // A position is valid only as long as its memory.
         segments[record.segment].base.unsafelyUnwrapped + record.offset + Self.headerBytes
     }
 
     /// Adds `count` references.
     @inlinable
-    package func retain(_ record: RecordPosition, by count: UInt32 = 1) {
+    public func retain(_ record: RecordPosition, by count: UInt32 = 1) {
         let start = bytes(of: record) - Self.headerBytes
         var header = start.load(as: Header.self)
         header.references &+= count
@@ -103,13 +103,13 @@ package final class VolatileSegments {
 
     /// How many references hold the record.
     @inlinable
-    package func references(to record: RecordPosition) -> UInt32 {
+    public func references(to record: RecordPosition) -> UInt32 {
         (bytes(of: record) - Self.headerBytes).load(as: Header.self).references
     }
 
     /// Drops one reference; with the last one the record is gone.
     @inlinable
-    package func release(_ record: RecordPosition) {
+    public func release(_ record: RecordPosition) {
         let start = bytes(of: record) - Self.headerBytes
         var header = start.load(as: Header.self)
         header.references &-= 1
@@ -139,13 +139,13 @@ package final class VolatileSegments {
     }
 
     /// Whether little else is left in the record's segment.
-    package func isLone(_ record: RecordPosition) -> Bool {
+    public func isLone(_ record: RecordPosition) -> Bool {
         let slot = record.segment
         return slot != active && slot != relocationSlot && segments[slot].live < segments[slot].capacity / 4
     }
 
     /// Copies a lone record into a segment with others, and releases the old one once. The copy has one reference.
-    package func relocate(_ record: RecordPosition) -> RecordPosition {
+    public func relocate(_ record: RecordPosition) -> RecordPosition {
         let old = bytes(of: record)
         let size = (old - Self.headerBytes).load(as: Header.self).size
         let slot = relocationSegment(for: size)
