@@ -90,6 +90,11 @@ struct CompanyTests {
         #expect(boxes.contains { $0.contains(" \(service) ") } && boxes.contains { $0.contains("╭─ Exchanges") })
     }
 
+    @Test("beside long names the diagnosis still says what is wrong", arguments: [80, 120])
+    func diagnosis(columns: Int) throws {
+        #expect(try Company.console(Size(columns: columns, rows: 36), .diagnosis).lines[3].contains("WHAT IS WRONG"))
+    }
+
     @Test("a backlog says when it will be full or empty")
     func outlook() throws {
         let texts = try Company.console(usual, .queues).texts

@@ -50,7 +50,7 @@ package struct UsersPanel: ListPanel {
 }
 
 private let userColumns: [Column<ListedUser>] = [
-    .name("USER", 12, "the user's name", \.name),
+    .name("USER", 12, "the user's name", \.name).keptWhole,
     .text("TAGS", 22, 0, "what it may do in the management API; AMQP needs no tag") { $0.tags.joined(separator: " ") },
     .text("PASSWORD", 8, 2, "whether it can log in with a password") { $0.hasPassword ? "yes" : "none" }
         .styled(.dim) { !$0.hasPassword },

@@ -83,7 +83,7 @@ extension MonitorState {
 }
 
 private let vhostColumns: [Column<ListedVhost>] = [
-    .name("VHOST", 12, "the vhost's name", \.info.name).field("name", "the vhost's full name"),
+    .name("VHOST", 12, "the vhost's name", \.info.name).field("name", "the vhost's full name").keptWhole,
     .text("TYPE", 7, 2, "the type of queues that are declared without one", \.info.defaultQueueType)
         .field("type", "its default queue type"),
     .count("READY", 5, 0, "messages that wait for a consumer", \.info.messagesReady).field("ready"),

@@ -42,13 +42,16 @@ extension FailoverView {
             count: rows.count)
         let height = layout.queueHeight
         let lines = stride(from: layout.queues.lowerBound + height - 1, to: layout.queues.upperBound, by: height)
-        for (row, line) in zip(rows.dropFirst(top), lines) {
-            draw(row, isSelected: row.id == target, timeline, layout, state, row: line, &canvas)
+        let shown = Array(rows.dropFirst(top).prefix(layout.queues.count))
+        let labels = labels(of: shown, width: layout.label.count)
+        for ((row, label), line) in zip(zip(shown, labels), lines) {
+            draw(row, label, isSelected: row.id == target, timeline, layout, state, row: line, &canvas)
         }
     }
 
     private static func draw(
-        _ row: FailoverPanel.Row, isSelected: Bool, _ timeline: FailoverTimeline, _ layout: FailoverLayout,
+        _ row: FailoverPanel.Row, _ label: (name: String, type: String), isSelected: Bool, _ timeline: FailoverTimeline,
+        _ layout: FailoverLayout,
         _ state: any PanelContext, row line: Int, _ canvas: inout Canvas
     ) {
         if isSelected, !state.isSnapshot {
@@ -57,7 +60,8 @@ extension FailoverView {
         let seen = timeline.queues.first { $0.id == row.id }
         let look: ThemeRole =
             seen?.wasDown == true ? .critical : isSelected && !state.isSnapshot ? .title : row.isWatched ? .text : .dim
-        drawName(row, look, layout, row: line, &canvas)
+        let pen = layout.label.lowerBound + canvas.put(label.name, look, column: layout.label.lowerBound, row: line)
+        canvas.put(label.type, .dim, column: pen + 1, row: line, width: max(0, layout.label.upperBound - pen - 1))
         guard let seen else {
             let text = row.isWatched ? "waiting for the first answer …" : "not watched"
             canvas.put(
@@ -69,15 +73,11 @@ extension FailoverView {
         canvas.put(word, state.showsOldFigures ? .stale : role, endingAt: layout.words.upperBound, row: line)
     }
 
-    private static func drawName(
-        _ row: FailoverPanel.Row, _ role: ThemeRole, _ layout: FailoverLayout, row line: Int, _ canvas: inout Canvas
-    ) {
-        let isNarrow = layout.label.count < 18
-        let type = isNarrow ? String(row.type.prefix(1)).uppercased() : row.type
-        let room = layout.label.count - (type.isEmpty ? 0 : TextWidth.of(type) + 1)
-        let name = TextWidth.cutMiddle(row.id.name, max(4, room))
-        let pen = layout.label.lowerBound + canvas.put(name, role, column: layout.label.lowerBound, row: line)
-        canvas.put(type, .dim, column: pen + 1, row: line, width: max(0, layout.label.upperBound - pen - 1))
+    /// The types shrink to a letter before a name is cut, and no two names are cut to the same text.
+    private static func labels(of rows: [FailoverPanel.Row], width: Int) -> [(name: String, type: String)] {
+        let isNarrow = width < 18 || rows.contains { TextWidth.of($0.id.name) + 1 + TextWidth.of($0.type) > width }
+        let names = TextWidth.cutDistinct(rows.map(\.id.name), max(4, width - 2))
+        return zip(names, rows).map { ($0, isNarrow ? $1.type.prefix(1).uppercased() : $1.type) }
     }
 
     /// The sign of a cell without confirms. In ASCII, light shades and low bars have the same sign, so another one is
