@@ -73,11 +73,12 @@ extension FailoverView {
         canvas.put(word, state.showsOldFigures ? .stale : role, endingAt: layout.words.upperBound, row: line)
     }
 
-    /// The types shrink to a letter before a name is cut, and no two names are cut to the same text.
+    /// A type shrinks to a letter before its name is cut, and no two names are cut to the same text.
     private static func labels(of rows: [FailoverPanel.Row], width: Int) -> [(name: String, type: String)] {
-        let isNarrow = width < 18 || rows.contains { TextWidth.of($0.id.name) + 1 + TextWidth.of($0.type) > width }
-        let names = TextWidth.cutDistinct(rows.map(\.id.name), max(4, width - 2))
-        return zip(names, rows).map { ($0, isNarrow ? $1.type.prefix(1).uppercased() : $1.type) }
+        zip(TextWidth.cutDistinct(rows.map(\.id.name), max(4, width - 2)), rows).map { name, row in
+            let hasRoom = width >= 18 && TextWidth.of(name) + 1 + TextWidth.of(row.type) <= width
+            return (name, hasRoom ? row.type : row.type.prefix(1).uppercased())
+        }
     }
 
     /// The sign of a cell without confirms. In ASCII, light shades and low bars have the same sign, so another one is

@@ -100,7 +100,7 @@ private let problemColumns: [Column<ListedProblem>] = [
     .count("SEVERITY", 9, 0, "critical: messages are being lost or the service is down; info: no alarm", \.place)
         .aligned(right: false).written(\.level).styled(\.role),
     .field("severity", "critical, warning, info, muted or unknown", text: \.level),
-    .text("FOR", 5, 2, "how long it has lasted; > means at least", \.age).aligned(right: true).styled(.dim),
+    .text("FOR", 5, 2, "how long it has lasted; > means at least", \.age).aligned(right: true).styled(.dim).from(96),
     .text("WHAT IS WRONG", 20, 0, "the problem in one line", \.words).wider((96, 34), (136, 64), (196, 104))
         .drawn { TextWidth.cutEnd($0.words, $1) },
     .text("VHOST", 10, 3, "the vhost it is in", \.vhost).field("vhost").from(136).styled(.dim),
