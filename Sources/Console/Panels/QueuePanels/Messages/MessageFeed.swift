@@ -165,7 +165,7 @@ extension MessageFeed {
         case (.running, .queue) where hasUnread:
             return RowDescription(
                 text:
-                    "Consumers cannot get them for now. \(key(.takeAll)) moves the whole queue to a file for searching.",
+                    "Consumers must wait for them. \(key(.takeAll)) moves the whole queue to a file for searching.",
                 role: .dim)
         case (.running, .queue):
             return RowDescription(
