@@ -72,8 +72,9 @@ extension FailoverView {
                 let name = TextWidth.cutMiddle(state.nodeNames.fit(node.name, width - 1), width - 1)
                 canvas.put(name, .header, column: start + place * width, row: 0)
             }
+            let names = TextWidth.cutDistinct(shown.map(\.id.name), start - 1)
             for (line, row) in zip(1..., shown) {
-                canvas.put(TextWidth.cutMiddle(row.id.name, start - 1), .text, column: 0, row: line)
+                canvas.put(names[line - 1], .text, column: 0, row: line)
                 let placement = placement(of: row.id, state.monitor)
                 for (place, node) in recording.nodes.enumerated() where placement.members.contains(node.name) {
                     let (word, role): (String, ThemeRole) =
