@@ -96,6 +96,11 @@ private let consumers: [Situation] = [
     Situation("consumers are too slow", "warning slow-consumers mail", saying: "(5.0 of 8.0/s)") {
         $0.consumed("mail", ready: $1 * 3, unacked: 10, acked: $1 * 5)
     },
+    Situation("slow consumers have filled their queue", "critical slow-consumers mail", saying: "(8.0 of 20/s)") {
+        $0.consumed(
+            "mail", ["x-max-length": 3_000], ready: min(3_000, $1 * 12), unacked: 10, acked: $1 * 8,
+            unread: max(0, $1 * 12 - 3_000))
+    },
     Situation("a burst is worked off") {
         $0.consumed("mail", ready: $1 < 60 ? $1 * 50 : max(0, 3_600 - $1 * 10), unacked: 10, acked: $1 * 10)
     },
@@ -112,6 +117,9 @@ private let consumers: [Situation] = [
         $0.queue("images", unacked: 5_000 - $1, acked: $1)
         $0.consumer("greedy", of: "images", prefetch: 0, unacked: 5_000 - $1, acked: $1)
         $0.consumer("idle", of: "images", prefetch: 0)
+    },
+    Situation("more messages are in flight as the traffic rises") {
+        $0.consumed("orders", unacked: 100 + $1 / 2, acked: $1 * 500 + $1 * $1, prefetch: 0)
     },
     Situation("a consumer forgets some acks", "warning unacked-growth events") {
         $0.consumed("events", unacked: $1 / 2, acked: $1 * 5, prefetch: 0)

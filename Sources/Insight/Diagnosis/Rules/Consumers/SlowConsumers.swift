@@ -16,6 +16,8 @@ struct SlowConsumers: Rule {
     /// The messages that get no turn, because some of a higher priority are always ready; nil if there are none.
     let starved: Int?
     let forecast: Forecast?
+    /// What a full queue drops or refuses instead of growing; nil if it is not full.
+    var overflowPerSecond: Double?
 
     static func find(in facts: Facts) -> [Finding] {
         facts.queues.compactMap { queue in
@@ -43,7 +45,8 @@ struct SlowConsumers: Rule {
             guard lasts || queue.consumedFor >= (out == nil ? window : 2 * facts.lag) else { return nil }
             return Self(
                 ready: queue.latest.ready, growthPerSecond: max(0, ready.rate(over: window)), outPerSecond: out,
-                consumers: queue.record.consumerCount ?? 0, starved: queue.starved, forecast: forecast
+                consumers: queue.record.consumerCount ?? 0, starved: queue.starved, forecast: forecast,
+                overflowPerSecond: queue.reachedLimit == nil ? nil : queue.unreadRate
             ).finding(.warning, queue.object, lasted: backlogged, chart: (.ready, ready))
         }
     }
@@ -52,17 +55,20 @@ struct SlowConsumers: Rule {
         if let starved {
             return "higher-priority messages keep its consumers busy: \(starved.grouped) others never get a turn"
         }
-        let rates = outPerSecond.map { " (\(Figures.rate($0)) of \(($0 + growthPerSecond).perSecond))" } ?? ""
-        return "consumers are slower than publishers\(rates): \(ready.grouped) ready, +\(growthPerSecond.perSecond)"
+        let rates = outPerSecond.map { " (\(Figures.rate($0)) of \(($0 + size).perSecond))" } ?? ""
+        let growth = overflowPerSecond == nil ? ", +\(growthPerSecond.perSecond)" : ""
+        return "consumers are slower than publishers\(rates): \(ready.grouped) ready\(growth)"
     }
 
-    var size: Double { growthPerSecond }
+    /// How many more messages arrive than are consumed, per second.
+    var size: Double { max(growthPerSecond, overflowPerSecond ?? 0) }
 
     var evidence: [String] {
         let who =
             consumers == 0
             ? "Polling clients take" : consumers == 1 ? "Its consumer takes" : "Its \(consumers) consumers take"
-        return ["The backlog has grown continuously, by \(growthPerSecond.perSecond)."]
+        let growth = overflowPerSecond == nil ? "continuously, by \(growthPerSecond.perSecond)" : "to the queue's limit"
+        return ["The backlog has grown \(growth)."]
             + [
                 outPerSecond.map { "\(who) \($0.perSecond)." }
                     ?? "The broker does not report deliveries to its consumers."
@@ -81,7 +87,7 @@ struct SlowConsumers: Rule {
             return [Remedy("Give high-priority messages their own queue, or add consumers.")]
         }
         guard let out = outPerSecond, consumers > 0 else { return [Remedy("Add consumers, or make them faster.")] }
-        let needed = min(1e6, Double(consumers) * (out + growthPerSecond) / out).rounded(.down) + 1
+        let needed = min(1e6, Double(consumers) * (out + size) / out).rounded(.down) + 1
         return [
             Remedy(
                 "Run at least \(Int(needed).grouped) consumers instead of \(consumers.grouped), or make them faster.")

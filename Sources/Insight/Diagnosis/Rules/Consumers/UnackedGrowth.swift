@@ -6,6 +6,8 @@ struct UnackedGrowth: Rule {
     static let kind = Problem.Kind.unackedGrowth
 
     private static let minGrowth = 10
+    /// Messages in flight grow with the traffic (Little's law). What is acknowledged within this time is no backlog.
+    private static let minHoldTime: Seconds = 1
 
     let client: Client?
     let unacked: Int
@@ -26,6 +28,7 @@ struct UnackedGrowth: Rule {
                 facts.isOpen(kind, queue.object) && unacked.change(over: facts.windows[2]) > 0
                 && queue.settled.change(over: facts.windows[2]) > 0
             guard let window = window ?? (lasts ? facts.windows[2] : nil) else { return nil }
+            guard Double(queue.latest.unacked) > minHoldTime * queue.settled.rate(over: window) else { return nil }
             let top = queue.consumers.max { $0.channel?.last?.unacked ?? 0 < $1.channel?.last?.unacked ?? 0 }
             let limits = queue.consumers.map(\.prefetch)
             return Self(
