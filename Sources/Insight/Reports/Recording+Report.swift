@@ -8,9 +8,7 @@ import WarrenRecording
 
 extension Recording {
     /// The incident as Markdown: outages, messages, timeline, peaks, and what was not measured.
-    /// - Parameters:
-    ///   - utcOffset: How far the reader's clock is ahead of UTC.
-    ///   - printable: Replaces the control characters in a text from the broker.
+    /// - Parameter utcOffset: How far the reader's clock is ahead of UTC.
     package func report(utcOffset: Duration) -> String {
         Report(recording: self, offset: utcOffset, last: past.state(at: past.moments.count - 1))
             .text

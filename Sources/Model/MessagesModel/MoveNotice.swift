@@ -148,7 +148,7 @@ package struct MoveNotice: Hashable, Sendable {
             if plan.target?.nameMayRedirectDeadLetters(of: queue) == true {
                 warnings.append(
                     "\(queue.queue.name) dead-letters by routing key. A message that cannot keep its key will go to "
-                        + "different queues if it is dead-lettered.")
+                        + "different queues than before if it is dead-lettered.")
             }
         }
         details.append(

@@ -263,8 +263,13 @@ func chartsBeginWithKeptSamples() throws {
     #expect(rig.state.monitor.history.overview.first?.ready == 160)
 }
 
-@Test("samples that a broker has failed to give are requested again, until they come")
+@Test("samples that a broker has failed to give are requested once more")
 func keptSamplesAreRetried() throws {
+    var failing = try CountingRig { $0.kept = nil }
+    failing.type("1")
+    failing.pass(100)
+    #expect(failing.chartsRead == [.overview, .overview])
+
     var rig = try CountingRig { $0.kept = nil }
     rig.type("1")
     rig.pass(10)

@@ -1,7 +1,7 @@
 extension Action {
     /// Every action, once.
     static let all: [Action] = {
-        return KeyScope.all.flatMap(\.actions).uniqued()
+        KeyScope.all.flatMap(\.actions).uniqued()
     }()
 
     static func named(_ name: String) -> Action? { all.first { $0.name == name } }

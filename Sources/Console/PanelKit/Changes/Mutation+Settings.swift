@@ -93,7 +93,7 @@ extension ObjectDetail {
 extension Form {
     /// Reads tags with spaces or commas between them.
     package static func tags(_ text: String) -> [String] {
-        return text.split { $0 == " " || $0 == "," }.uniqued().map(String.init)
+        text.split { $0 == " " || $0 == "," }.uniqued().map(String.init)
     }
 
     /// Checks the name of a new user, vhost or parameter. Saving would silently replace one that exists.

@@ -65,7 +65,7 @@ package enum ObjectDetailView {
                 column: column + labelWidth + 2, row: row)
         case .row(let text, let role, _):
             canvas.put(
-                TextWidth.cutEnd(text, max(0, width - 2)), isOld ? .stale : role, column: column + 2, row: row)
+                TextWidth.cutMiddle(text, max(0, width - 2)), isOld ? .stale : role, column: column + 2, row: row)
         case .empty: break
         }
         if isSelected, line.link != nil {

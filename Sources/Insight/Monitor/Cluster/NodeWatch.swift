@@ -303,7 +303,6 @@ extension NodeWatch.Question {
             case .members:
                 if let queue { return .members(try await endpoint.members(of: queue)) }
                 // Prometheus also names the queues of vhosts that are closed to the user, so one of each is tried.
-
                 for queue in await endpoint.quorumQueues().uniqued(on: \.vhost.exact).prefix(5) {
                     do throws(EndpointError) {
                         let members = try await endpoint.members(of: queue)

@@ -50,7 +50,7 @@ extension MonitorCore {
         if capabilities.keepsHistory, isDue, !poller.isPaused, !poller.precautions.recounts,
             !poller.isAsking(.keptSamples)
         {
-            (askedChart, chartRetry) = (focus.chart, now + .seconds(30))
+            (askedChart, chartRetry) = (focus.chart, focus.chart == askedChart ? nil : now + .seconds(30))
             if let chart = focus.chart { actions += poller.askOnce(.keptSamples, .keptSamples(of: chart), at: now) }
         }
         return actions

@@ -43,13 +43,9 @@ struct WatchList: Hashable, Sendable {
     /// The watched queues, the most important first.
     var queues: [QueueID] {
         let first = probed
-        let wanted = unique(first + hit.filter { !removed.contains($0) } + (chosen ?? offered))
-        let kept = unique(first + wanted.filter(added.contains) + wanted).prefix(ClusterTimeline.watchedMax)
+        let wanted = (first + hit.filter { !removed.contains($0) } + (chosen ?? offered)).uniqued()
+        let kept = (first + wanted.filter(added.contains) + wanted).uniqued().prefix(ClusterTimeline.watchedMax)
         return wanted.filter(kept.contains)
-    }
-
-    private func unique(_ queues: [QueueID]) -> [QueueID] {
-        return queues.uniqued()
     }
 
     /// Sets the user's choice; nil for the automatic one.

@@ -20,7 +20,7 @@ struct MonitorCore: Sendable {
     var counting = Counting()
     /// The chart whose kept samples were requested last.
     var askedChart: ChartSubject?
-    /// When they are requested again, unless they have come: a busy broker may fail to answer.
+    /// When they are requested once more, unless they have come: a busy broker may fail to answer.
     var chartRetry: Duration?
     private var watchList = WatchList()
     /// Writes ``MonitorState/clusterLog``, unless the endpoint records a timeline itself.

@@ -42,7 +42,7 @@ extension FailoverView {
             count: rows.count)
         let height = layout.queueHeight
         let lines = stride(from: layout.queues.lowerBound + height - 1, to: layout.queues.upperBound, by: height)
-        let shown = Array(rows.dropFirst(top).prefix(layout.queues.count))
+        let shown = Array(rows.dropFirst(top).prefix(layout.queues.count / height))
         let labels = labels(of: shown, width: layout.label.count)
         for ((row, label), line) in zip(zip(shown, labels), lines) {
             draw(row, label, isSelected: row.id == target, timeline, layout, state, row: line, &canvas)

@@ -12,7 +12,7 @@ extension ObjectDetail {
         let roles = context.roles(of: node.name)
         let scope = context.isWhole ? "" : " of those loaded"
         add("leads queues", roles.map { $0.leaders.grouped + scope })
-        add("follower in", roles.map { $0.followers.grouped + scope })
+        add("follows queues", roles.map { $0.followers.grouped + scope })
         add("mirrors", roles.map { "\($0.mirrors.grouped), \($0.inSync.grouped) in sync\(scope)" })
         add(
             "replication lag",

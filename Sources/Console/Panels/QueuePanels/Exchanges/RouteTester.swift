@@ -111,7 +111,7 @@ struct RouteTester: PanelDialog {
         guard route.isExact else {
             return (
                 "Unknown: the message goes through an exchange whose routing Warren cannot predict."
-                    + (certain.isEmpty ? "" : " It reaches at least " + reached), .warning
+                    + (certain.isEmpty ? "" : " It certainly reaches " + reached), .warning
             )
         }
         return certain.isEmpty

@@ -165,7 +165,7 @@ extension MessageFeed {
         case (.running, .queue) where hasUnread:
             return RowDescription(
                 text:
-                    "Consumers must wait for them. \(key(.takeAll)) moves the whole queue to a file for searching.",
+                    "No consumer gets these now. \(key(.takeAll)) moves the whole queue to a file for searching.",
                 role: .dim)
         case (.running, .queue):
             return RowDescription(

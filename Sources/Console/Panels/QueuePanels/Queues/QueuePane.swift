@@ -79,7 +79,12 @@ package enum QueuePane: String, CaseIterable, Sendable {
     private static func table(_ consumers: [ConsumerInfo]) -> [ObjectDetail.Line] {
         let rows = [["CLIENT", "PREFETCH", "ACK", "USER", "TAG"]] + consumers.map(cells)
         let links = [nil] + consumers.map { $0.channelDetails?.name.map { ObjectDetail.Link(opens: .channel($0)) } }
-        return TextTable.lines(rows, figures: 1..<2).enumerated().map { .row($1, $0 == 0 ? .dim : .text, links[$0]) }
+        // Lines of equal length are cut at the same place on a narrow screen.
+        let lines = TextTable.lines(rows, figures: 1..<2)
+        let width = lines.widest { $0 }
+        return lines.map { TextWidth.padRight($0, width) }.enumerated().map {
+            .row($1, $0 == 0 ? .dim : .text, links[$0])
+        }
     }
 
     private static func cells(_ consumer: ConsumerInfo) -> [String] {
