@@ -62,7 +62,7 @@ struct TailPlanTests {
         expect("specify a key") { try Self.plan("direct", unroutable: true, bound: ["a"]) }
         expect("more than 1000") { try Self.plan("direct", bound: (0...1_000).map { "\($0)" }) }
         expect("would delete it") { try Self.plan("topic", unroutable: true, bound: []) { $0.autoDelete = true } }
-        expect("tail lost for them") {
+        expect("tail lost to see them") {
             try Self.plan("topic", unroutable: true, bound: ["a"]) { $0.arguments["alternate-exchange"] = "lost" }
         }
         let many = Array(repeating: "#.*", count: 20).joined(separator: ".")
