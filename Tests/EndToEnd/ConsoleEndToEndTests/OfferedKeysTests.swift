@@ -103,7 +103,6 @@ private struct Walk {
     /// Presses all keys for a client. Closing ends the client, so each place gets a new one.
     private mutating func visitClients(_ panel: PanelID) async throws {
         try await declare("classic")
-
         for place in [KeyScope.detail(panel), .panel(panel)] {
             // Only these clients subscribe: RabbitMQ lists the consumer of a closed connection for a while.
             let held = panel == .consumers ? 1 : 0
@@ -122,7 +121,6 @@ private struct Walk {
                 try await go(to: name, in: panel, place)
                 try await press(action, on: name)
             }
-
         }
     }
 

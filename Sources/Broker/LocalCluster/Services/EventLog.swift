@@ -120,7 +120,6 @@ extension BrokerEvent.Level {
 /// Writes "TIME LEVEL TEXT" for each event, the time in UTC.
 private struct LineHandler: LogHandler {
     let file: FileHandle
-
     var logLevel = Logger.Level.info
     var metadata: Logger.Metadata = [:]
 

@@ -51,8 +51,7 @@ extension FailoverView {
 
     private static func draw(
         _ row: FailoverPanel.Row, _ label: (name: String, type: String), isSelected: Bool, _ timeline: FailoverTimeline,
-        _ layout: FailoverLayout,
-        _ state: any PanelContext, row line: Int, _ canvas: inout Canvas
+        _ layout: FailoverLayout, _ state: any PanelContext, row line: Int, _ canvas: inout Canvas
     ) {
         if isSelected, !state.isSnapshot {
             canvas.put(state.failover.part == .queues ? ">" : " ", .key, column: layout.label.lowerBound - 1, row: line)

@@ -16,7 +16,7 @@ struct SlowConsumers: Rule {
     /// The messages that get no turn, because some of a higher priority are always ready; nil if there are none.
     let starved: Int?
     let forecast: Forecast?
-    /// What a full queue drops or refuses instead of growing; nil if it is not full.
+    /// The messages that a full queue loses instead of growing; nil if it is not full, or if no counter shows them.
     var overflowPerSecond: Double?
 
     static func find(in facts: Facts) -> [Finding] {

@@ -6,7 +6,7 @@ struct UnackedGrowth: Rule {
     static let kind = Problem.Kind.unackedGrowth
 
     private static let minGrowth = 10
-    /// Messages in flight grow with the traffic (Little's law). What is acknowledged within this time is no backlog.
+    /// Messages in flight grow with the traffic (Little's law). Consumers may hold what they acknowledge in this time.
     private static let minHoldTime: Seconds = 1
 
     let client: Client?
