@@ -41,7 +41,7 @@ extension MonitorState {
 }
 
 private let parameterColumns: [Column<ListedParameter>] = [
-    .name("PARAMETER", 14, "the parameter's name", \.name).field("name", "the parameter's full name").keptWhole,
+    .name("PARAMETER", 14, "the parameter's name", \.name).field("name", "the parameter's full name"),
     .text("COMPONENT", 19, 0, "the component that uses it; 'global' if it is broker-wide", \.component)
         .field("component", "shovel, federation-upstream, global …"),
     .text("VHOST", 10, 1, "the vhost it is in", \.vhost).field("vhost").written { $0.vhost ?? "" },
