@@ -19,11 +19,6 @@ extension RemoteTarget {
         settings.amqpAddress = amqp.describe
         let mover = MessageMover(fallback: ShovelMover(endpoints: endpoints), origin: origin, addresses: amqp.find)
         let proven: ProvenAddresses = { vhost throws(EndpointError) in try await prove(mover, in: vhost) }
-        let probe = ConfirmProbe { vhost throws(EndpointError) in
-            let found = try await amqp.findAll()
-            let all = MessageMover(origin: origin) { () throws(EndpointError) in found.map(\.address) }
-            return zip(found, try await prove(all, in: vhost)).map { ($0.node ?? $1.description, $1) }
-        }
         settings.probeName = ConfirmProbe.name()
         var broker = ConsoleBroker(
             endpoints: endpoints, settings: settings, interval: display.interval ?? context?.refresh ?? .seconds(1),
@@ -31,5 +26,14 @@ extension RemoteTarget {
             drills: BrokerDrills(management: endpoints, vhost: vhost, addresses: proven))
         broker.tunnel = tunnel
         return broker
+    }
+
+    /// Measures confirms through each node.
+    var probe: ConfirmProbe {
+        ConfirmProbe { vhost throws(EndpointError) in
+            let found = try await amqp.findAll()
+            let all = MessageMover(origin: origin) { () throws(EndpointError) in found.map(\.address) }
+            return zip(found, try await prove(all, in: vhost)).map { ($0.node ?? $1.description, $1) }
+        }
     }
 }

@@ -97,3 +97,10 @@ package enum FailoverWords {
         return "\(whole / 100).\(rest < 10 ? "0" : "")\(rest)"
     }
 }
+
+extension Cluster {
+    /// The sides of a partition: "mq-1 | mq-2 mq-3". Nil without one.
+    package var partition: String? {
+        sides.isEmpty ? nil : sides.map { $0.joined(separator: " ") }.joined(separator: " | ")
+    }
+}

@@ -164,7 +164,7 @@ private func watched() throws -> ConsoleState {
         _ = state.update(.performed(.purgeQueue(QueueID(vhost: "/", name: "mail")), .success(.accepted)), at: state.now)
         try recorder.save(&state)
         let events = try file.load(of: state.brokerName)
-        #expect(events == state[EventsPanel.self].events && events.last?.text == "you: purge queue")
+        #expect(events == state.eventHistory.events && events.last?.text == "you: purge queue")
         #expect(try file.load(of: "another").isEmpty)
         var stored = state.settings
         stored.actionLog = ActionLog(file: folder.appending(path: "actions.jsonl"))
@@ -175,7 +175,7 @@ private func watched() throws -> ConsoleState {
             settings.hasTour = isDemo
             var next = ConsoleState(settings: settings, monitor: state.monitor, size: state.size)
             try next.restoreEvents(from: file)
-            #expect(next[EventsPanel.self].events.contains { $0.text == "you: purge queue" } == !isDemo)
+            #expect(next.eventHistory.events.contains { $0.text == "you: purge queue" } == !isDemo)
         }
     }
 }

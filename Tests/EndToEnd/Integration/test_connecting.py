@@ -8,6 +8,7 @@ import socket
 import subprocess
 import sys
 import termios
+import zlib
 
 import pytest
 
@@ -287,6 +288,25 @@ def test_nothing_is_sent_to_another_broker_that_takes_the_port_of_a_dead_tunnel(
             finally:
                 intruder.kill()
         assert b"elsewhere" not in console.written
+
+
+def test_a_recording_of_many_queues_has_the_fullest_in_full_and_can_be_replayed(broker, binary, tmp_path):
+    channel = broker.channel()
+    for number in range(600):
+        channel.queue_declare(f"idle.{number}", durable=True)
+    channel.queue_declare("waiting", durable=True, arguments={"x-max-length": 47114711})
+    channel.basic_publish("", "waiting", b"one")
+    configure(tmp_path, production={"url": broker.url()})
+    file = tmp_path / "incident.gz"
+    written = lambda: zlib.decompressobj(wbits=31).decompress(file.read_bytes()) if file.exists() else b""
+    command = tethered([binary, "record", file, "--context", "production"])
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as recording:
+        try:
+            eventually(lambda: b"47114711" in written(), "the settings of the full queue")
+        finally:
+            recording.terminate()
+        assert "console: started watching Warren" in recording.stdout.read()
+    assert "production" in output(binary, "replay", file, "--report")
 
 
 def test_a_recording_probes_a_locked_broker_only_once_it_is_unlocked_and_logs_that(broker, binary, tmp_path):

@@ -1,4 +1,5 @@
 import WarrenRecording
+import WarrenReports
 
 extension ConsoleState {
     /// Carries out an action that has no code of its own.
@@ -64,7 +65,7 @@ extension ConsoleState {
         var past = past
         past.close()
         guard let first = past.moments.first?.state else { return refuse("The broker has not answered yet.") }
-        let events = self[EventsPanel.self].events.filter { $0.time >= first.wallClock }
+        let events = eventHistory.events.filter { $0.time >= first.wallClock }
         return [.save(SavePast(past: past, events: events, broker: brokerName))]
     }
 }

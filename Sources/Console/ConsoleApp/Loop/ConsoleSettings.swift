@@ -34,8 +34,7 @@ package struct ConsoleSettings: Sendable {
     /// Settings, by default of a console that may change the broker and lists the fullest queues first.
     package init(
         themes: ThemeLibrary, isReadOnly: Bool = false, label: String? = nil,
-        queues: QueuePageRequest = QueuePageRequest(
-            pageSize: EndpointCapabilities.largestPage, sort: .messagesReady, descending: true)
+        queues: QueuePageRequest = .fullest()
     ) {
         self.themes = themes
         self.isReadOnly = isReadOnly

@@ -10,7 +10,7 @@ extension ConsoleState {
         let (end, clock) = (monitor.wallClock + viewedAt / .seconds(1), clock)
         // A problem that was there before the console did not begin when it was first seen.
         let older = Set(verdict.alarms.flatMap(\.problems).filter { !$0.isBeginKnown }.map(\.title))
-        let events = self[EventsPanel.self].events.filter {
+        let events = eventHistory.events.filter {
             end - $0.time < span.length / .seconds(1) && $0.time <= end && $0.kind != .console && $0.level != .good
                 && !($0.kind == .problem && older.contains($0.subject))
                 && (subject == nil || $0.subject == subject || [.node, .alarm].contains($0.kind))

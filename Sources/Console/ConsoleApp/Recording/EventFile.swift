@@ -1,6 +1,7 @@
 import Foundation
 import WarrenChanges
 import WarrenRecording
+import WarrenReports
 
 /// Keeps the events of all brokers in `events.jsonl`, so that they survive a restart of the console.
 struct EventFile: Sendable {
@@ -22,7 +23,7 @@ struct EventFile: Sendable {
         let files = [older, file].filter { FileManager.default.fileExists(atPath: $0.path(percentEncoded: false)) }
         return try files.flatMap { try Data(contentsOf: $0).split(separator: UInt8(ascii: "\n")) }
             .compactMap { try? JSONDecoder().decode(Line.self, from: $0) }.filter { $0.broker == broker }
-            .suffix(EventsPanel.maxEvents).map(\.event)
+            .suffix(EventHistory.maxEvents).map(\.event)
     }
 
     func append(_ events: [LoggedEvent], of broker: String) throws {

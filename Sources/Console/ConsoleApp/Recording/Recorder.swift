@@ -1,6 +1,7 @@
 import Foundation
-package import WarrenChanges
+import WarrenChanges
 import WarrenRecording
+import WarrenReports
 
 /// Takes what a console has seen to the disk: its events, and the recording if there is one.
 struct Recorder {
@@ -10,56 +11,13 @@ struct Recorder {
 
     /// Writes what is new. A file that fails is given up, so each failure is thrown once.
     mutating func save(_ state: inout ConsoleState, isLast: Bool = false) throws {
-        let news = state[EventsPanel.self].takeUnsaved()
+        let news = state.eventHistory.takeUnsaved()
         if isLast { state.past.close() }
         defer { if isLast { writer?.close() } }
         try writer?.add(state.past, news, of: state.brokerName)
         guard !news.isEmpty, let file = events.take() else { return }
         try file.append(news, of: state.brokerName)
         events = file
-    }
-}
-
-extension RecordingWriter {
-    /// Records what the overview of a console would show, until the task is cancelled. Then it closes the file.
-    ///
-    /// - Parameter probe: Whether to run the broker's probe. That is a change, so it is written to `log` first.
-    /// - Throws: `EndpointError` if the broker refuses the user or never answers, and ``RecordingError``.
-    package func record(_ broker: ConsoleBroker, probe: Bool, log: ActionLog, tell: (String) -> Void) async throws {
-        let (states, publish) = AsyncStream.makeStream(of: MonitorState.self, bufferingPolicy: .bufferingNewest(64))
-        let client = PollingClient(
-            endpoints: broker.endpoints, interval: broker.interval,
-            visible: PanelID.overview.resources.union(PanelID.failover.resources), queues: broker.settings.queues,
-            diagnosis: broker.settings.diagnosis
-        ) { publish.yield($0) }
-        var state = ConsoleState(
-            settings: broker.settings, monitor: MonitorState(endpoints: broker.endpoints.map(\.address)),
-            size: Size(columns: 120, rows: 40))
-        var recorder = Recorder(writer: self)
-        // Tasks of their own: after the cancellation the probe still deletes its queues, and reports that.
-        let polling = Task { await client.run() }
-        defer { polling.cancel() }
-        if probe, let name = state.probeName {
-            try log.append(ActionRecord(.startProbe(name), endpoint: client.endpoint.address, time: Date()))
-            await client.probe(broker.probe, named: name)
-        }
-        var failure: (any Error)?
-        do {
-            for await monitor in states {
-                if case .refused(let error) = monitor.status { throw error }
-                if case .unreachable(let error) = monitor.status, monitor.capabilities == nil { throw error }
-                for case .monitor(let command) in state.update(.monitor(monitor), at: client.now) {
-                    client.send(command)
-                }
-                for event in state[EventsPanel.self].unsaved { tell(state.line(of: event)) }
-                try recorder.save(&state)
-            }
-        } catch {
-            failure = error
-        }
-        await client.probe(nil, named: nil)
-        try recorder.save(&state, isLast: true)
-        if let failure { throw failure }
     }
 }
 
@@ -89,15 +47,14 @@ struct SavePast: Hashable, Sendable {
 }
 
 extension ConsoleState {
+    var eventHistory: EventHistory {
+        get { self[EventsPanel.self].history }
+        set { self[EventsPanel.self].history = newValue }
+    }
 
     /// Lists the events of earlier runs, except in the demo: each demo is another broker.
     mutating func restoreEvents(from file: EventFile) throws {
-        if !settings.hasTour { self[EventsPanel.self].restore(try file.load(of: brokerName)) }
-    }
-
-    /// An event as one line without control characters.
-    func line(of event: LoggedEvent) -> String {
-        "\(clock.time(event.time, decimals: 1))  \(event.subject): \(event.text)".visible
+        if !settings.hasTour { eventHistory.restore(try file.load(of: brokerName)) }
     }
 
     /// Notes a change that the user has made, or tried to.
@@ -110,6 +67,6 @@ extension ConsoleState {
             event.level = .warning
             event.text += error.leavesResultUnknown ? "; the result is unknown" : "; it failed"
         }
-        self[EventsPanel.self].add([event])
+        eventHistory.add([event])
     }
 }

@@ -1,4 +1,5 @@
 import WarrenRecording
+import WarrenReports
 
 /// Where a replay stands, and how it moves.
 struct Playback: Sendable {
@@ -22,7 +23,7 @@ extension ConsoleState {
         settings.queues = first.wantedQueues
         self.init(settings: settings, monitor: first, size: size)
         (self.past, now, playback) = (past, .zero, Playback(position: first.time))
-        self[EventsPanel.self].restore(recording.events)
+        eventHistory.restore(recording.events)
         updateRows()
         status = .note(
             (recording.isCutOff ? "The file is truncated; showing what could be read. " : "")

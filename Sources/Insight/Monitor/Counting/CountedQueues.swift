@@ -29,6 +29,14 @@ package struct CountedQueues: Sendable {
         hasTypes = counts.entries.isEmpty || counts.entries.contains { $0.type != nil }
     }
 
+    /// The ten queues with the most ready messages, and then the ten with the most unacknowledged ones. None is empty.
+    package var fullest: [QueueID] {
+        func top(by count: (QueueCounts.Entry) -> Int) -> [QueueID] {
+            counts.entries.filter { count($0) > 0 }.sorted { count($0) > count($1) }.prefix(10).map(\.id)
+        }
+        return top { $0.ready ?? 0 } + top { $0.unacknowledged ?? 0 }
+    }
+
     /// Whether the counts are enough to apply a filter.
     package func canApply(_ filter: QueueFilter) -> Bool { filter.canJudge(.counted(hasType: hasTypes)) }
 }

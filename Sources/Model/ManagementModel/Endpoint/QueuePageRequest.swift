@@ -35,3 +35,11 @@ package struct QueuePageRequest: Hashable, Sendable {
         self.withStatistics = withStatistics
     }
 }
+
+extension QueuePageRequest {
+    /// The largest first page of the queues with the most ready messages. Without a vhost, those of all.
+    package static func fullest(in vhost: String? = nil) -> QueuePageRequest {
+        QueuePageRequest(
+            pageSize: EndpointCapabilities.largestPage, sort: .messagesReady, descending: true, vhost: vhost)
+    }
+}

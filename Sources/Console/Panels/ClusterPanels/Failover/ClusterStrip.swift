@@ -169,11 +169,6 @@ extension ProbeReading.Line {
 extension Cluster {
     /// How many nodes serve; "?" if the state of one is not known.
     package var servingCount: String { hasUnknownNodes ? "?" : "\(nodes.count(where: \.isServing))" }
-
-    /// The sides of a partition: "mq-1 | mq-2 mq-3". Nil without one.
-    package var partition: String? {
-        sides.isEmpty ? nil : sides.map { $0.joined(separator: " ") }.joined(separator: " | ")
-    }
 }
 
 extension MonitorState {

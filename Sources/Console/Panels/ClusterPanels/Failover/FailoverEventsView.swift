@@ -1,3 +1,4 @@
+import WarrenRecording
 import WarrenReports
 
 /// The events, one line each, with the time since the incident.
@@ -74,24 +75,10 @@ enum FailoverEventsView {
         let person = width >= 100 ? state.injector(of: event.event).map { " (\($0))" } ?? "" : ""
         let left = max(1, width - column - 1)
         canvas.put(
-            TextWidth.cutEnd(names.fit(event.text + person, left), left), event.event.role, column: column,
+            TextWidth.cutEnd(names.fit(event.text + person, left), left), event.event.level.role, column: column,
             row: row)
         if isSelected {
             canvas.restyle(Rect(column: 0, row: row, columns: width, rows: 1), .selection)
-        }
-    }
-}
-
-extension ClusterTimeline.Event {
-    /// The colour of the event: failure, recovery or other.
-    package var role: ThemeRole {
-        switch kind {
-        case .nodeDown: state?.role ?? .critical
-        case .minority, .cut, .unavailable, .dataLost, .split: .critical
-        case .leaderLost, .mirrorLost, .drained, .restarted: .warning
-        case .nodeServing, .healed, .leaderElected, .promoted, .available, .caughtUp: .good
-        case .nodeUp, .joined, .removed: .text
-        case .observed: state?.role ?? .critical
         }
     }
 }

@@ -1,3 +1,5 @@
+import WarrenReports
+
 /// What the console knows of nodes besides their own figures: their state, the queues they lead and hold, how far they
 /// are behind, and their links with faults.
 package struct NodeContext: Hashable, Sendable {

@@ -1,3 +1,6 @@
+package import WarrenRecording
+import WarrenReports
+
 /// A node with what the console knows of it besides its own figures.
 package struct ListedNode: Sendable {
     package let info: NodeInfo
@@ -161,12 +164,16 @@ package enum NodeWords {
 }
 
 extension NodeState {
-    /// Its colour. A planned absence is no failure, but the cluster can bear one failure less meanwhile.
+    package var role: ThemeRole { level.role }
+}
+
+extension LoggedEvent.Level {
     package var role: ThemeRole {
         switch self {
-        case .running: .text
-        case .draining, .stopped, .starting, .degraded, .unknown: .warning
-        case .minority, .paused, .crashed, .down, .silent, .cutOff, .stray: .critical
+        case .critical: .critical
+        case .warning: .warning
+        case .good: .good
+        case .plain: .text
         }
     }
 }

@@ -3,8 +3,8 @@
 /// The counts of all queues have no rates. Only the broker can rank by rate, and for that RabbitMQ collects the
 /// statistics of every queue. So it is asked seldom, and only for the names.
 struct QueueRanking: Sendable {
-    /// How many queues each ranking names.
-    static let places = 10
+    /// How many of the busiest queues are requested.
+    static let places = 20
     private static let minInterval: Duration = .seconds(120)
     /// The time between two requests is at least this many times the reply time.
     private static let replyShare = 100
@@ -28,20 +28,16 @@ struct QueueRanking: Sendable {
             self = QueueRanking()
             vhost = monitor.wantedQueues.vhost
         }
-        guard let entries = monitor.counted?.counts.entries else { return [] }
+        guard let counted = monitor.counted else { return [] }
         if countedAt != monitor.queues.sampledAt {
             countedAt = monitor.queues.sampledAt
-            byCounts = Self.top(entries) { $0.ready } + Self.top(entries) { $0.unacknowledged }
+            byCounts = counted.fullest
         }
         guard askedAt == nil, now >= dueAt, monitor.status == .live, !monitor.isPaused,
             (monitor.overview.value?.messageStats.publish?.rate ?? 0) > 0
         else { return [] }
         askedAt = now
         return [.request(RankByRate(vhost: vhost))]
-    }
-
-    private static func top(_ entries: [QueueCounts.Entry], by count: (QueueCounts.Entry) -> Int?) -> [QueueID] {
-        entries.filter { count($0) ?? 0 > 0 }.sorted { count($0) ?? 0 > count($1) ?? 0 }.prefix(places).map(\.id)
     }
 
     /// Stores the broker's answer; nil if it could not sort. The box then says that the rates are not ranked.
@@ -70,7 +66,7 @@ struct RankByRate: Request {
 
     private func busiest(at endpoint: any Inspecting) async -> [QueueID]? {
         let request = QueuePageRequest(
-            pageSize: QueueRanking.places * 2, sort: .publishRate, descending: true, vhost: vhost)
+            pageSize: QueueRanking.places, sort: .publishRate, descending: true, vhost: vhost)
         guard let page = try? await endpoint.queues(request), !page.isUnsorted else { return nil }
         return page.items.filter { $0.rate(\.publish) ?? 0 > 0 }.map(\.id)
     }

@@ -1,12 +1,15 @@
 import ArgumentParser
 import Foundation
+import WarrenBasics
 import WarrenChanges
-import WarrenConsoleApp
+import WarrenConfig
+import WarrenDrills
 import WarrenManagementClient
 import WarrenManagementModel
+import WarrenMonitor
 import WarrenRecording
+import WarrenRemote
 import WarrenReports
-import WarrenTerminal
 
 /// `warren record`: writes what a console would see, without a terminal.
 struct RecordCommand: AsyncParsableCommand {
@@ -37,7 +40,6 @@ struct RecordCommand: AsyncParsableCommand {
         guard let target = try await remote.adding(addresses).target() else {
             throw Failure("specify a broker after the file: its address, such as localhost, or --context NAME", .usage)
         }
-        let broker = try target.broker(DisplayOptions.parse([]))
         if probe {
             do { try target.checkAllowed(unlock: unlock) } catch {
                 throw Failure("--probe declares queues and publishes, but \(error)", .notPermitted)
@@ -46,8 +48,7 @@ struct RecordCommand: AsyncParsableCommand {
         let writer = try RecordingWriter.create(file, limit: limit * 1_000_000)
         do {
             try await StopSignals.run(cleaningUpWithin: .seconds(15), else: "the probe's queues stay for 5 minutes") {
-                let log = ActionLog.standard(environment: ProcessInfo.processInfo.environment)
-                try await writer.record(broker, probe: probe, log: log, tell: Main.standardOutput)
+                try await record(target, with: writer)
             }
         } catch is Interrupted {
             // A signal is the usual end of a recording.
@@ -57,29 +58,22 @@ struct RecordCommand: AsyncParsableCommand {
             throw Failure(error.description, .ioError)
         }
     }
-}
 
-/// `warren replay`: the console on a recording, or its report.
-struct ReplayCommand: AsyncParsableCommand, ConsoleHost {
-    static let configuration = CommandConfiguration(
-        commandName: "replay", abstract: "Open the console on a recording, or report on it.")
-
-    @Argument(help: "A file written by 'warren record', --record or ctrl-w.") var file: String
-    @Flag(help: "Print the incident as Markdown. The default without a terminal.") var report = false
-    @OptionGroup var display: DisplayOptions
-
-    func run() async throws {
-        if display.record != nil { throw Failure("--record is for a broker, not for a replay", .usage) }
-        let settings = try display.settings()
-        let recording = try await ConsoleSession.beforeScreen(isEphemeral: false) {
-            do throws(RecordingError) { return try Recording(path: file) } catch {
-                throw Failure(error.description, .ioError)
-            }
+    private func record(_ target: RemoteTarget, with writer: RecordingWriter) async throws {
+        let queue = QueueID(vhost: target.vhost ?? "/", name: ConfirmProbe.name())
+        if probe {
+            try ActionLog.standard(environment: ProcessInfo.processInfo.environment).append(
+                ActionRecord(
+                    action: "start", kind: "probe", target: queue, settings: [:], endpoint: target.endpoints[0].address,
+                    time: Date()))
         }
-        guard Screen.isAvailable, !report else {
-            return print(recording.report(utcOffset: settings.utcOffset))
-        }
-        try await ConsoleSession.onScreen { try recording.replay(settings: settings) }
+        var diagnosis = DiagnosisOptions()
+        diagnosis.patience = target.context?.patience ?? diagnosis.patience
+        let clock = LocalClock(offset: .seconds(TimeZone.current.secondsFromGMT()))
+        try await writer.record(
+            target.name, at: target.endpoints, vhost: target.vhost, interval: target.context?.refresh ?? .seconds(1),
+            diagnosis: diagnosis, probe: probe ? (target.probe, queue) : nil
+        ) { Main.standardOutput("\(clock.time($0.time, decimals: 1))  \($0.subject): \($0.text)".visible) }
     }
 }
 

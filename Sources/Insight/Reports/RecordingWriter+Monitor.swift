@@ -1,0 +1,71 @@
+import WarrenBasics
+import WarrenDiagnosis
+package import WarrenDrillModel
+package import WarrenManagementModel
+package import WarrenMonitor
+package import WarrenRecording
+
+extension RecordingWriter {
+    /// What is polled for a recording: all that a replay's overview and failover panel show.
+    private static let resources: Set<Resource> = [
+        .overview, .nodes, .queues, .list(.channels), .list(.exchanges), .list(.wiring), .faults, .timeline,
+        .leadership,
+    ]
+    /// Of a broker with many queues, at most so many that have a problem are read in full.
+    private static let maxTroubledQueues = 20
+
+    /// Polls a broker and records it until the task is cancelled. Then it closes the file.
+    ///
+    /// - Parameters:
+    ///   - probe: A probe to run meanwhile, and the name of its queues.
+    ///   - tell: Called with each event.
+    /// - Throws: `EndpointError` if the broker refuses the user or never answers, and ``RecordingError``.
+    package func record(
+        _ broker: String, at endpoints: [PollingClient.Endpoint], vhost: String?, interval: Duration,
+        diagnosis: DiagnosisOptions, probe: (any ConfirmProbing, QueueID)?, tell: (LoggedEvent) -> Void
+    ) async throws {
+        let (states, publish) = AsyncStream.makeStream(of: MonitorState.self, bufferingPolicy: .bufferingNewest(64))
+        let client = PollingClient(
+            endpoints: endpoints, interval: interval, visible: Self.resources, queues: .fullest(in: vhost),
+            diagnosis: diagnosis
+        ) { publish.yield($0) }
+        // Tasks of their own: after the cancellation the probe still deletes its queues, and reports that.
+        let polling = Task { await client.run() }
+        defer { polling.cancel() }
+        defer { close() }
+        if let (probe, name) = probe { await client.probe(probe, named: name) }
+        var (past, history) = (StateHistory(), EventHistory())
+        var countedAt: Duration?
+        var failure: (any Error)?
+        do {
+            for await monitor in states {
+                if case .refused(let error) = monitor.status { throw error }
+                if case .unreachable(let error) = monitor.status, monitor.capabilities == nil { throw error }
+                if monitor.counted != nil, monitor.queues.sampledAt != countedAt {
+                    countedAt = monitor.queues.sampledAt
+                    client.send(.focus(Focus(rows: Self.queuesToRead(monitor))))
+                }
+                past.record(monitor)
+                history.observe(monitor)
+                let events = history.takeUnsaved()
+                events.forEach(tell)
+                try add(past, events, of: broker)
+            }
+        } catch {
+            failure = error
+        }
+        await client.probe(nil, named: nil)
+        past.close()
+        try add(past, [], of: broker)
+        if let failure { throw failure }
+    }
+
+    /// Of a broker with many queues, those that are worth a request of their own: the troubled and the fullest.
+    private static func queuesToRead(_ monitor: MonitorState) -> [QueueID] {
+        let vhost = monitor.wantedQueues.vhost
+        let troubled = monitor.problems.open.map(\.subject).filter {
+            $0.type == .queue && $0.vhost == vhost ?? $0.vhost
+        }
+        return (troubled.prefix(maxTroubledQueues).map(\.id) + (monitor.counted?.fullest ?? [])).uniqued()
+    }
+}
