@@ -25,7 +25,9 @@ let program = Target.executableTarget(
         "DrillModel", "Drills", "Engine", "Journal", "Load", "LocalCluster", "ManagementClient", "ManagementModel",
         "ManagementServer", "Messages", "MessagesModel", "Monitor", "POSIX", "Proxy", "Recording", "Remote", "Reports",
         "ServerTLS", "Terminal", "CWarrenMalloc", "ArgumentParser", "Logging",
-    ]), swiftSettings: settings + cold)
+    ]), swiftSettings: settings + cold,
+    // The toolchain's default linker takes longer than the compiler needs for a change in a panel.
+    linkerSettings: [.unsafeFlags(["-use-ld=lld"], .when(platforms: [.linux]))])
 
 /// What a person sees.
 let console: [Target] = [
