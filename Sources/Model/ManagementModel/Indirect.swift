@@ -2,7 +2,7 @@
 ///
 /// It also shortens the build: for each type that holds a large structure, the compiler writes code to copy all its fields.
 @propertyWrapper
-package struct Indirect<Value: Sendable>: Sendable {
+@usableFromInline package struct Indirect<Value: Sendable>: Sendable {
     /// It is changed only while it has one owner, whose accesses the compiler checks.
     @usableFromInline final class Box: @unchecked Sendable {
         @usableFromInline @exclusivity(unchecked) var value: Value
@@ -29,11 +29,11 @@ package struct Indirect<Value: Sendable>: Sendable {
 
 extension Indirect: Equatable where Value: Equatable {
     /// O(1) for a copy that has not changed.
-    package static func == (left: Self, right: Self) -> Bool {
+    @usableFromInline package static func == (left: Self, right: Self) -> Bool {
         left.box === right.box || left.box.value == right.box.value
     }
 }
 
 extension Indirect: Hashable where Value: Hashable {
-    package func hash(into hasher: inout Hasher) { hasher.combine(box.value) }
+    @usableFromInline package func hash(into hasher: inout Hasher) { hasher.combine(box.value) }
 }

@@ -117,7 +117,7 @@ package enum Figures {
 }
 
 /// Both values; nil if one is missing.
-package func both<First, Second>(_ first: First?, _ second: Second?) -> (First, Second)? {
+@inlinable package func both<First, Second>(_ first: First?, _ second: Second?) -> (First, Second)? {
     guard let first, let second else { return nil }
     return (first, second)
 }

@@ -10,7 +10,7 @@ extension Footer {
         func hint(_ action: Action) -> KeyHint { (state.keyName(of: action), action.label) }
         let actions = state.keyScope.actions.filter { !state.settings.keys.keys(of: $0).isEmpty }
         let left = actions.filter { ($0.footerRank ?? 0) > 0 && $0 != .show(state.panel) }
-            .filter { state.refusal(of: $0) == nil }.sorted { ($0.footerRank ?? 0) < ($1.footerRank ?? 0) }
+            .sorted { ($0.footerRank ?? 0) < ($1.footerRank ?? 0) }.lazy.filter { state.refusal(of: $0) == nil }
         let back: [Action] = state.keyScope.isDetail || state.panel == .messages ? [.back] : []
         self.init(left: left.map(hint), right: (back + actions.filter { $0.footerRank == 0 }).map(hint), width: width)
     }

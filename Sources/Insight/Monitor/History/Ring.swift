@@ -1,13 +1,13 @@
 /// A buffer of the last `capacity` elements, oldest first. Appending drops the oldest element if the buffer is full.
 ///
 /// The elements lie in small blocks. So a ring shares most of its memory with the copies that earlier states hold.
-package struct Ring<Element> {
+@usableFromInline package struct Ring<Element> {
     @inlinable static var blockSize: Int { 8 }
 
     /// How many elements the ring holds at most.
     package let capacity: Int
     /// How many it holds.
-    package private(set) var count = 0
+    @usableFromInline package private(set) var count = 0
     @usableFromInline var blocks: [[Element]] = []
     /// How many elements at the beginning of the first block were dropped.
     @usableFromInline var dropped = 0

@@ -1,6 +1,6 @@
 /// All that filtering and sorting need of a queue. It is a tenth of a ``QueueInfo`` in size, so that an endpoint can
 /// choose a page among very many queues and describe only those on the page.
-package struct QueueSortKey: Hashable, Sendable {
+@usableFromInline package struct QueueSortKey: Hashable, Sendable {
     package let id: QueueID
     private let number: Double?
     private let text: String?

@@ -5,7 +5,7 @@
 ///
 /// It has the properties of ``QueueFields``. They take a kilobyte, so pages, rows and recordings share them.
 @dynamicMemberLookup
-package struct QueueInfo: Hashable, Sendable, Codable {
+@usableFromInline package struct QueueInfo: Hashable, Sendable, Codable {
     @usableFromInline var storage: Indirect<QueueFields>
 
     package init(_ fields: QueueFields) { storage = Indirect(wrappedValue: fields) }
@@ -14,10 +14,10 @@ package struct QueueInfo: Hashable, Sendable, Codable {
     package init(vhost: String, name: String) { self.init(QueueFields(vhost: vhost, name: name)) }
 
     /// - Throws: Unless the JSON is an object with vhost and name.
-    package init(from decoder: any Decoder) throws { self.init(try QueueFields(from: decoder)) }
+    @usableFromInline package init(from decoder: any Decoder) throws { self.init(try QueueFields(from: decoder)) }
 
     /// Writes the fields that are provided, under RabbitMQ's names.
-    package func encode(to encoder: any Encoder) throws { try fields.encode(to: encoder) }
+    @usableFromInline package func encode(to encoder: any Encoder) throws { try fields.encode(to: encoder) }
 
     /// Its identity.
     package var id: QueueID { QueueID(vhost: self.vhost, name: self.name) }
@@ -34,7 +34,7 @@ package struct QueueInfo: Hashable, Sendable, Codable {
 }
 
 /// All that a broker reports of a queue.
-package struct QueueFields: Hashable, Sendable, Codable {
+@usableFromInline package struct QueueFields: Hashable, Sendable, Codable {
     /// The vhost it lives in.
     package var vhost: String
     /// Its name within the vhost.
@@ -178,7 +178,7 @@ package struct QueueFields: Hashable, Sendable, Codable {
     }
 
     /// - Throws: Unless the JSON is an object with vhost and name.
-    package init(from decoder: any Decoder) throws {
+    @usableFromInline package init(from decoder: any Decoder) throws {
         let container = try decoder.container(keyedBy: CodingKeys.self)
         vhost = try container.decode(String.self, forKey: .vhost)
         name = try container.decode(String.self, forKey: .name)
