@@ -78,7 +78,8 @@ struct ConsoleSession {
                 from: broker.endpoints, settings: broker.settings, size: size, panel: panel, watching: watching,
                 diagnoses: diagnoses, timeout: timeout)
         } catch {
-            throw error.failure
+            guard case .notFound = error, broker.settings.queues.vhost != nil else { throw error.failure }
+            throw Failure("--vhost: \(error.message)", .usage)
         }
     }
 

@@ -3,7 +3,7 @@ package import WarrenManagementModel
 
 /// Changes to vhosts, exchanges, bindings, messages and connections.
 extension RemoteEndpoint {
-    /// Declares a vhost. On RabbitMQ its creator has no permissions in it until they are granted.
+    /// Declares a vhost. The broker gives its creator full permissions in it.
     /// - Throws: `forbidden` without the tag administrator.
     package func declareVhost(name: String) async throws(EndpointError) {
         try await send(

@@ -23,6 +23,7 @@ private struct Report {
 
     private var moments: [Moment] { recording.past.moments }
     private var log: ClusterLog { last.clusterLog }
+    private var clients: ClusterTimeline.Clients? { last.probe?.counts ?? log.clients }
 
     var text: String {
         // The first answers may have taken long.
@@ -86,7 +87,7 @@ private struct Report {
                     : "Of the watched queues, \(affected.listed) \(affected.count == 1 ? "was" : "were") affected.",
             ],
             [
-                log.clients.map {
+                clients.map {
                     "Of \($0.confirmed.counting("confirmed test message")), "
                         + ($0.lost == 0 ? "none was" : $0.lost == 1 ? "1 was" : "\($0.lost.grouped) were") + " lost."
                 },
@@ -227,7 +228,7 @@ private struct Report {
     }
 
     private var messages: String {
-        guard let clients = last.clusterLog.clients else { return "Not counted: no probe ran." }
+        guard let clients else { return "Not counted: no probe ran." }
         let counts =
             "Of Warren's own messages, \(clients.confirmed.grouped) were confirmed, \(clients.lost.grouped) "
             + "lost and \(clients.duplicated.grouped) delivered twice."
@@ -242,7 +243,8 @@ private struct Report {
             }
         }
         let overdue = probe.awaited > 0 ? " \(probe.awaited.grouped) were still overdue at the end." : ""
-        return counts + overdue + "\n\n" + table(["No confirm", "From", "For"], rows)
+        return counts + overdue + "\n\n"
+            + table(["No confirm", "From", "For"], rows, otherwise: "The probe measured no outage.")
     }
 
     private var peaks: [[String]] {

@@ -68,6 +68,11 @@ package struct ProbeReading: Hashable, Sendable, Codable {
     /// Why it could not begin, or could not delete its queues.
     package var failure: String?
 
+    /// What became of its messages; nil until its queues are declared.
+    package var counts: ClusterTimeline.Clients? {
+        nodes.isEmpty ? nil : .init(confirmed: confirmed, lost: lost, duplicated: duplicated)
+    }
+
     /// The reading of a probe that has measured nothing yet.
     package init(_ name: QueueID, at time: Double) { (self.name, start, end) = (name, time, time) }
 }

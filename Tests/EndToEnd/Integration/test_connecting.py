@@ -321,6 +321,27 @@ def test_a_recording_probes_a_locked_broker_only_once_it_is_unlocked_and_logs_th
     assert "probe" in (tmp_path / "warren/actions.jsonl").read_text()
 
 
+def test_the_report_on_a_healthy_cluster_counts_the_probe_and_invents_no_interruption(cluster, binary, tmp_path):
+    configure(tmp_path, staging={"url": cluster.url()})
+    file = tmp_path / "incident.gz"
+    written = lambda: zlib.decompressobj(wbits=31).decompress(file.read_bytes()) if file.exists() else b""
+    command = tethered([binary, "record", file, "--context", "staging", "--probe"])
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as recording:
+        try:
+            eventually(lambda: re.search(rb'"confirmed":[1-9]', written()), "the first confirms of the probe")
+        finally:
+            recording.terminate()
+        assert "interrupted" not in recording.stdout.read()
+    report = output(binary, "replay", file, "--report")
+    assert "nothing was observed" not in report and re.search(r"own messages, [1-9]\d* were confirmed, 0 lost", report)
+
+
+@pytest.mark.parametrize("command", ["audit", "check", "snapshot"])
+def test_an_unknown_vhost_is_a_usage_error(broker, binary, command):
+    result = run(binary, command, "--connect", broker.url(), "--vhost", "nowhere")
+    assert result.returncode == 2 and "--vhost" in result.stderr and "nowhere" in result.stderr
+
+
 def test_a_proxy_opens_locked(binary, tmp_path):
     configure(tmp_path, far={"url": "http://localhost:1", "proxy": "socks5h://localhost:1"})
     with Console(tmp_path, binary, "--context", "far") as console:

@@ -33,7 +33,7 @@ import WarrenManagementModel
         #expect(
             try Watch(minutes: 1) { $0.nodes = [NodeReport(NodeInfo(name: "mq"), state: .running)] }.verdict.notChecked
                 == [.alarmsUnknown])
-        #expect(try Watch(minutes: 1, stuck).verdict.notChecked == [.observedBriefly(["/": 1], seconds: 50)])
+        #expect(try Watch(minutes: 1, stuck).verdict.notChecked == [.observedBriefly(["/": 1])])
     }
 
     @Test("the messages of an AMQP 1.0 link are counted by the link, and dead letters are not counted")

@@ -23,7 +23,7 @@ package enum Gap: Hashable, Sendable, Codable {
     /// So many queues look suspicious and are still to be read one by one.
     case suspectsUnread(Queues)
     /// So many queues have had messages for as long as they were observed, which is too short to judge their consumers.
-    case observedBriefly(Queues, seconds: Int)
+    case observedBriefly(Queues)
     /// So many queues have consumers whose deliveries the broker does not count.
     case deliveriesNotCounted(Queues)
     /// The default exchange counts messages as dropped that may be direct replies.
@@ -56,7 +56,7 @@ package enum Gap: Hashable, Sendable, Codable {
         case .statisticsOff: "consumers and losses"
         case .closedVhosts(let names): names.count == 1 ? "vhost \(names[0])" : names.count.counting("vhost")
         case .otherUsersClients: "clients of other users"
-        case .suspectsUnread(let queues), .observedBriefly(let queues, _): queues.words
+        case .suspectsUnread(let queues), .observedBriefly(let queues): queues.words
         case .deliveriesNotCounted(let queues): "losses in \(queues.words)"
         case .directReplies: "unroutable messages of the default exchange"
         }
@@ -75,8 +75,7 @@ package enum Gap: Hashable, Sendable, Codable {
         case .directReplies: "before 4.2, RabbitMQ counts direct replies as unroutable too"
         case .otherUsersClients: "the user lacks the monitoring tag"
         case .suspectsUnread: "the history is still being read"
-        case .observedBriefly(_, let seconds):
-            "observed for only \(Seconds(seconds).asAge), and the broker keeps no history"
+        case .observedBriefly: "observed too briefly, and the broker keeps no history"
         case .deliveriesNotCounted: "the broker does not report deliveries over AMQP 1.0 and MQTT, or to a local shovel"
         }
     }
@@ -87,8 +86,7 @@ package enum Gap: Hashable, Sendable, Codable {
         case .closedVhosts(let names): names.contains { $0 === vhost } ? .closedVhosts([vhost]) : nil
         case .directReplies(let names): names.contains { $0 === vhost } ? self : nil
         case .suspectsUnread(let queues): queues[vhost].map { .suspectsUnread([vhost: $0]) }
-        case .observedBriefly(let queues, let seconds):
-            queues[vhost].map { .observedBriefly([vhost: $0], seconds: seconds) }
+        case .observedBriefly(let queues): queues[vhost].map { .observedBriefly([vhost: $0]) }
         case .deliveriesNotCounted(let queues): queues[vhost].map { .deliveriesNotCounted([vhost: $0]) }
         case .notRead, .failed, .alarmsUnknown, .nodesUnknown, .linksUnknown, .statisticsOff, .otherUsersClients: self
         }
@@ -121,9 +119,7 @@ package enum Gap: Hashable, Sendable, Codable {
                 && (queue.record.hasPast || observed.broker?.isRabbitMQ != true)
                 && queue.history.rows.allSatisfy { $0.value.total > 0 }
         }
-        if let span = young.map(\.history.span).min() {
-            gaps.append(.observedBriefly(Queues(young.map(\.id)), seconds: Int(span / 5) * 5))
-        }
+        if !young.isEmpty { gaps.append(.observedBriefly(Queues(young.map(\.id)))) }
         let uncounted = facts.queues.filter {
             $0.record.consumers?.allSatisfy(\.isCounted) == false
                 && ($0.rules.messageTTL != nil || $0.reachedLimit != nil)

@@ -268,10 +268,10 @@ struct MonitorCore: Sendable {
             let interval =
                 poller.precautions.hasLeaders ? PollingLimits.leadershipInterval : poller.effectiveInterval(.leadership)
             state.clusterLog.precision = interval / .milliseconds(1)
-            if let probe = state.probe, !probe.nodes.isEmpty {
-                state.clusterLog.clients = .init(
-                    confirmed: probe.confirmed, lost: probe.lost, duplicated: probe.duplicated)
-            }
+            state.clusterLog.clients = state.probe?.counts
+        } else if state.clusterLog.isPolled {
+            // Until the broker was known, the log followed the console's clock. The timeline has the broker's.
+            state.clusterLog = ClusterLog()
         }
         if poller.precautions.hasLeaders {
             let isLate = !poller.isPaused && membersReadAt.map { now - $0 > .seconds(10) } == true
