@@ -35,6 +35,10 @@ extension MessagesCommand {
                 if dryRun { return }
                 if plans.contains(where: { $0.stage != .done }) { try ask() }
                 for plan in plans {
+                    // The result says so too, but is never printed if this run is killed after its last change.
+                    if plan.stage == .interrupted {
+                        Main.standardError("\(plan.names.queue.name): resuming; \(ConversionResult.duplicates)".visible)
+                    }
                     var order = Conversion.order(for: plan.names.queue, safetyCopies: options.safetyCopies(of: target))
                     order.allowsConversion = options.allowConversion
                     let result = try await convert(order, at: endpoint, by: target.mover)

@@ -97,13 +97,13 @@ class Shop:
     def convert(self, *words):
         return self.place.messages("convert", *words, "--yes")
 
-    def killed(self, queues, changes, delay=0):
-        """Kills the command `delay` seconds after so many changes. Returns it, with its output."""
+    def killed(self, queues, changes, delay=0, counting=""):
+        """Kills the command `delay` seconds after so many changes whose request contains `counting`. Returns it, with its output."""
         command = subprocess.Popen(self.place.command("convert", *queues, "--yes"), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         left = itertools.count(changes - 1, -1)
 
         def count(verb, path):
-            if next(left) == 0:
+            if counting in f"{verb} {path}" and next(left) == 0:
                 threading.Timer(delay, command.kill).start() if delay else command.kill()
 
         self.relay.after = count
@@ -210,6 +210,15 @@ def test_the_same_command_finishes_after_a_kill_at_every_step(shop):
         assert shop.take(queue) == sent
         if not was_killed:
             return print(f"killed after each of {step - 1} changes")
+
+
+@LONG
+def test_duplicates_are_announced_even_if_the_run_that_resumes_is_killed_after_its_last_change(shop):
+    shop.fill("jobs", 50)
+    shop.killed(["jobs"], changes=9)
+    resumed = shop.killed(["jobs"], changes=1, counting=f"DELETE /api/queues/{shop.place.vhost}/warren.convert.jobs")
+    assert resumed.returncode == -signal.SIGKILL and "already a quorum queue" in shop.convert("jobs").stdout
+    assert "jobs: resuming; up to 1,000 messages may be duplicated" in resumed.said
 
 
 @LONG

@@ -13,7 +13,8 @@ package struct ConversionResult: Hashable, Sendable {
         case unfinished(String)
     }
 
-    static let duplicates = "up to \(MoveOrder.window.grouped) messages may be duplicated for each interruption"
+    /// What an interrupted conversion may have done.
+    package static let duplicates = "up to \(MoveOrder.window.grouped) messages may be duplicated for each interruption"
 
     package let names: ConversionNames
     package var outcome = Outcome.converted
