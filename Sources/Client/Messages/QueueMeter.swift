@@ -18,11 +18,9 @@ struct QueueMeter: Sendable {
     func measure(_ request: TargetRoom.Request) async throws(EndpointError) -> TargetRoom.Length {
         let (id, start) = (request.queue.id, ContinuousClock.now)
         // Only management counts unacknowledged and delayed messages. Those of a quorum queue are one interval behind.
-        if request.wantsTotal, request.queue.type == .quorum {
-            let broker = try await endpoint.capabilities()
-            if broker.product == .rabbitMQ { try await sleep(broker.statisticsInterval + Self.interval) }
-        }
+        if request.wantsTotal, request.queue.type == .quorum { try await waitForStatistics() }
         var counts: Set<Int> = []
+        var hasAgreed = false
         while true {
             var length = try await count(id.name)
             if request.wantsTotal {
@@ -33,7 +31,8 @@ struct QueueMeter: Sendable {
             let (waited, counted) = (ContinuousClock.now - start, length.total ?? length.ready)
             if length.total != nil || !request.wantsTotal {
                 guard request.wantsBytes, counted > 0 else { return length }
-                // Only the statistics have the bytes. They are current if the number of messages beside them is.
+                // Only the statistics have the bytes. They are current once the number of messages beside them has been so for
+                // one interval: RabbitMQ collects the two figures separately, and may list a message with 0 bytes.
                 let listed = try await endpoint.listedQueue(id, withStatistics: true)
                 let (bytes, messages) =
                     request.wantsTotal
@@ -41,6 +40,11 @@ struct QueueMeter: Sendable {
                 counts.insert(counted)
                 let mustEstimate = waited > (counts.count > 1 ? Self.changingPatience : Self.statisticsPatience)
                 if let bytes, bytes >= 0, let messages, messages > 0, messages == counted || mustEstimate {
+                    guard hasAgreed || mustEstimate else {
+                        hasAgreed = true
+                        try await waitForStatistics()
+                        continue
+                    }
                     length.bytes = Int(min(Double(bytes) * max(1, Double(counted) / Double(messages)), 0x1p62))
                     return length
                 }
@@ -59,6 +63,11 @@ struct QueueMeter: Sendable {
         } catch {
             throw unknown(queue, "\(error)")
         }
+    }
+
+    private func waitForStatistics() async throws(EndpointError) {
+        let broker = try await endpoint.capabilities()
+        if broker.product == .rabbitMQ { try await sleep(broker.statisticsInterval + Self.interval) }
     }
 
     private func sleep(_ time: Duration) async throws(EndpointError) {

@@ -9,6 +9,7 @@ import WarrenManagementModel
 import WarrenMessagesModel
 
 @testable import WarrenMessages
+@testable import WarrenTopology
 
 @Suite("Moving messages over AMQP")
 struct MessageMoverTests {
@@ -91,6 +92,30 @@ struct MessageMoverTests {
             await connection.close()
             #expect(tally.moved == 5 && tally.unsure == 0 && tally.problem == nil)
             #expect(try await broker.ready("old") == 0)
+        }
+    }
+
+    /// Seen on RabbitMQ 3.13.7: `messages` and `message_bytes` of one answer were up to one statistics interval apart.
+    @Test("the bytes in a target are not taken from the first answer that has the right number of messages")
+    func lateBytes() async throws {
+        try await withConnectedBroker { broker in
+            try await broker.declare("new")
+            try await broker.publish(1, to: "new")
+            let queue = QueueInfo(vhost: "/", name: "new")
+            let answers = Atomic(0)
+            let endpoint = SilentEndpoint(
+                broker: .init(product: .rabbitMQ, version: "3.13.7", statisticsInterval: .zero)
+            ) {
+                var listed = queue
+                listed.messages = 1
+                if $0.withStatistics {
+                    listed.messageBytes = answers.add(1, ordering: .relaxed).oldValue == 0 ? 0 : 400
+                }
+                return listed
+            }
+            let request = TargetRoom.Request(
+                queue: queue, capacity: .init(maxBytes: 1_000), wantsTotal: true, wantsBytes: true)
+            #expect(try await QueueMeter(channel: broker.channel, endpoint: endpoint).measure(request).bytes == 400)
         }
     }
 

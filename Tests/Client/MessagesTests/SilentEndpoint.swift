@@ -1,14 +1,23 @@
 import WarrenManagementModel
 
-/// A management API that cannot be reached.
+/// A management API that cannot be reached, except for the answers that it is given.
 struct SilentEndpoint: Inspecting {
+    var broker: EndpointCapabilities?
+    var listing: (@Sendable (QueuePageRequest) -> QueueInfo)?
+
     let address = "http://mq.example:15672"
     private var silence: EndpointError { .unreachable(address, reason: "connection refused") }
 
-    func capabilities() throws(EndpointError) -> EndpointCapabilities { throw silence }
+    func capabilities() throws(EndpointError) -> EndpointCapabilities {
+        guard let broker else { throw silence }
+        return broker
+    }
     func overview() throws(EndpointError) -> Overview { throw silence }
     func nodes() throws(EndpointError) -> [NodeInfo] { throw silence }
-    func queues(_ request: QueuePageRequest) throws(EndpointError) -> Page<QueueInfo> { throw silence }
+    func queues(_ request: QueuePageRequest) throws(EndpointError) -> Page<QueueInfo> {
+        guard let listing else { throw silence }
+        return Page(whole: [listing(request)])
+    }
     func queue(vhost: String, name: String) throws(EndpointError) -> QueueInfo { throw silence }
     func exchanges(_ request: ListRequest) throws(EndpointError) -> Page<ExchangeInfo> { throw silence }
     func bindings(_ scope: BindingScope) throws(EndpointError) -> [BindingInfo] { throw silence }
