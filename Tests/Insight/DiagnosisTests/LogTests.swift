@@ -148,3 +148,14 @@ import WarrenManagementModel
         #expect(Verdict(diagnosis.log, vhost: "other").notChecked.isEmpty)
     }
 }
+
+/// Seen on RabbitMQ 4.3.6: the newest sample of a queue had more messages than the list that was read 1.4 s before it.
+@Test("a growing queue does not seem to have fallen where the broker's samples meet the first reading")
+private func seam() {
+    var (history, listed) = (Timeline<Sample>(), Sample(nil))
+    (listed.ready, listed.published) = (280, 341)
+    history.record(listed, at: 0.5)
+    let figures = ["messages_ready": [289, 272, 253, 231], "publish": [351, 333, 314, 293]]
+    history.prepend(KeptCounters(figures: figures), at: 1.9)
+    #expect(history.span > 30 && history.map(\.total).notFallenFor == history.span)
+}
