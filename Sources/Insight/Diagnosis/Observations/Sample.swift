@@ -96,12 +96,12 @@ extension Timeline<Sample> {
         let (seen, step) = (rows, Seconds(KeptCounters.step))
         let count = Swift.min(past.figures.values.map(\.count).max() ?? 0, KeptCounters.span / KeptCounters.step + 1)
         // An earlier answer may have figures that are one step old. A newer sample before it would look like a fall.
-        let end = seen.first.map { $0.time < now ? $0.time - 1.5 * step : now } ?? now
+        let cutoff = seen.first.map { $0.time < now ? $0.time - 1.5 * step : now } ?? now
         self = Timeline()
         for index in (0..<count).reversed() {
             // The newest sample is between 0 and one step old.
             let time = now - step * (Seconds(index) + 0.5)
-            guard time < end else { break }
+            guard time < cutoff else { break }
             var sample = Sample { name in past.figures[name].flatMap { index < $0.count ? $0[index] : $0.last } }
             adjust(&sample)
             record(sample, at: time)
