@@ -98,7 +98,9 @@ package struct AMQPAddresses: Sendable {
         }
         guard let plain else {
             throw .refused(
-                "AMQP at \(host)", reason: "it does not report its listeners to this user; use --amqp with its address")
+                "AMQP at \(host)",
+                reason: "\(place.endpoint.address) does not report its listeners to this user; "
+                    + "set amqp in that broker's context, or use --amqp")
         }
         guard isPrivate || allowsInsecure else {
             throw .refused(

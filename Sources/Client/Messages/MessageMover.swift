@@ -10,7 +10,7 @@ package import WarrenMessagesModel
 /// Properties and headers stay the same, byte for byte, with these exceptions. The broker's own counters are removed
 /// (`x-acquired-count`, `x-delivery-count`). `CC` and `BCC` become `CC-moved` and `BCC-moved`, or the message would be
 /// copied again. Sending back moves the deaths into ``MoveOrder/previousDeathsHeader``. A message with another user's
-/// `user-id` is not moved, because RabbitMQ refuses it.
+/// `user-id` is moved only by a user with the tag `impersonator`, because RabbitMQ refuses it from any other.
 package final class MessageMover: MessageMoving {
     /// Returns the broker's AMQP addresses. Called for each move, because nodes come and go.
     package typealias Addresses = @Sendable () async throws(EndpointError) -> [AMQPURI]

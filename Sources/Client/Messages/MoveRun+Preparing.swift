@@ -69,6 +69,9 @@ extension MoveRun {
             }
         }
         let user = end.uri.hasExternalLogin ? nil : end.uri.user
-        return (BrokerTarget(channel), Publishing(user: user, room: room, meter: meter))
+        // The user of the management API need not be that of the AMQP address. In doubt, messages of other users stay.
+        let known = try? await end.endpoint.capabilities().user
+        let isImpersonator = known?.isImpersonator == true && known?.name == user
+        return (BrokerTarget(channel), Publishing(user: user, isImpersonator: isImpersonator, room: room, meter: meter))
     }
 }

@@ -22,6 +22,8 @@ final class MoveRun: @unchecked Sendable {
     struct Publishing {
         /// The user of the connection; nil after a login by certificate, which may stand for any user.
         let user: String?
+        /// Whether the broker lets that user publish with the `user-id` of others.
+        let isImpersonator: Bool
         var room: TargetRoom
         let meter: QueueMeter
         /// Why the order's count is lower than the user's; nil if it is not.
@@ -285,7 +287,7 @@ final class MoveRun: @unchecked Sendable {
         case .goes(let decided): placement = decided
         }
         let header = delivery.message.header
-        if let publishing, let claimed = try ContentHeaderScan(payload: header).userID,
+        if let publishing, !publishing.isImpersonator, let claimed = try ContentHeaderScan(payload: header).userID,
             publishing.user.map({ claimed.elementsEqual($0.utf8) }) != true
         {
             return .foreignUser

@@ -171,7 +171,7 @@ extension StayReason {
         let stay = "\(count.grouped) \(count == 1 ? "stays" : "stay"): "
         return switch self {
         case .unselected: "\(count.grouped) excluded by the filter"
-        case .foreignUser: stay + "\(their) user-id belongs to another user"
+        case .foreignUser: stay + "\(their) user-id belongs to another user (needs the impersonator tag)"
         case .unroutable: stay + "no queue takes \(them) at the target"
         case .noOrigin: stay + "\(their) headers do not identify a single existing origin queue"
         case .deadLetterRoute: stay + "\(their) routing key would change, and a rejection would then drop \(them)"
@@ -204,6 +204,10 @@ extension Hazard {
                 ? "With a delivery limit of 0, every message"
                 : "A message that has reached the delivery limit of \(limit.grouped)"
             return "\(cause) \(which) is then \(fate)."
+        case .overDeliveryLimit(let limit):
+            return
+                "A dead letter keeps its failed deliveries from earlier queues. If they exceed the delivery limit of "
+                + "\(limit.grouped), it is \(fate) when it is put back."
         case .expiry(let ttl, _):
             return "Held messages can expire: one that is older than the TTL of \(ttl.asDuration) when it is put back "
                 + "is \(fate)."
@@ -223,7 +227,7 @@ extension Hazard {
             "The broker deletes \(queue) with its messages if it is unused for \(time.asDuration)."
         case .unknownSetting(let name): "Warren does not know the setting \(name) of \(queue); it may drop messages."
         case .unknownRelease(let name): "Warren has not been tested with \(name); it may drop messages."
-        case .deliveryLimit, .overflow: "\(queue) may drop messages."
+        case .deliveryLimit, .overDeliveryLimit, .overflow: "\(queue) may drop messages."
         }
     }
 }

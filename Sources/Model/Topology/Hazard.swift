@@ -14,6 +14,9 @@ package enum Hazard: Hashable, Sendable {
 
     /// A message that has already been returned this many times is dropped at the next return that counts.
     case deliveryLimit(Int, Counting)
+    /// A dead letter has arrived with more failed deliveries than this limit. RabbitMQ 4.3 delivers it, and drops it at any
+    /// return, even one that does not count (findings/dead-letter-arrives-over-limit.sh).
+    case overDeliveryLimit(Int)
     /// A message expires this many milliseconds after it entered the queue, also while it is held. `notBefore` is the
     /// earliest time at which that can happen, in seconds since 1970; nil if the message's age is not known.
     case expiry(milliseconds: Int, notBefore: Int? = nil)
@@ -53,6 +56,7 @@ extension Hazard {
     package func isSurvived(after report: ReturnReport) -> Bool {
         switch self {
         case .deliveryLimit(_, let counting): counting == .lostConnections
+        case .overDeliveryLimit: false
         case .expiry(_, let notBefore): report.isCountRestored || report.time + Self.clockMargin < notBefore ?? 0
         case .overflow(let maxLength): report.isCountRestored || report.readyBefore + report.returned <= maxLength ?? -1
         // The queue has answered, so it still exists.
@@ -66,7 +70,7 @@ extension Hazard {
         switch self {
         case .expiry(let milliseconds, _): time < .milliseconds(milliseconds)
         case .deletion: true
-        case .deliveryLimit, .overflow, .unknownSetting, .unknownRelease: false
+        case .deliveryLimit, .overDeliveryLimit, .overflow, .unknownSetting, .unknownRelease: false
         }
     }
 }

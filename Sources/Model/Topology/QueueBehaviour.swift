@@ -135,6 +135,9 @@ package struct QueueBehaviour: Sendable {
             // findings/upgrade-hides-delivery-count.sh
             let count = message.deliveryCount.map { counting == .lostConnections ? $0 : max($0, message.acquiredCount) }
             if count.map({ $0 >= limit }) ?? isLikely { found.append(.deliveryLimit(limit, counting)) }
+            if counting == .lostConnections, count.map({ $0 > limit }) ?? expectsDeadLetters(over: limit) {
+                found.append(.overDeliveryLimit(limit))
+            }
         }
         guard let since else { return found }
         if let ttl = ttl(of: message) {
@@ -149,6 +152,15 @@ package struct QueueBehaviour: Sendable {
         }
         if let deletion, queue.consumers != 0 { found.append(deletion) }
         return found
+    }
+
+    /// Whether dead letters are likely to arrive with more failed deliveries than a limit: they come from a queue whose own
+    /// limit is no lower, or the limit is low enough for a few rejections.
+    private func expectsDeadLetters(over limit: Int) -> Bool {
+        let sources = topology?.upstream(of: [queue.name], areQueues: true).queues.subtracting([queue.name.exact]) ?? []
+        return sources.contains {
+            limit < Self.defaultDeliveryLimit || topology?.behaviour(of: $0)?.deliveryLimit?.limit ?? -1 >= limit
+        }
     }
 
     /// Those of ``hazards(returning:heldSince:)`` after which the message would be in no queue.
@@ -256,7 +268,7 @@ extension Hazard {
     /// Whether the queue dead-letters a message that meets this hazard, if it has a dead-letter exchange.
     package var deadLetters: Bool {
         switch self {
-        case .deliveryLimit, .expiry, .overflow: true
+        case .deliveryLimit, .overDeliveryLimit, .expiry, .overflow: true
         case .deletion, .unknownSetting, .unknownRelease: false
         }
     }

@@ -181,7 +181,7 @@ package final class VhostTopology: Sendable {
 
 extension QueueBehaviour {
     /// Reads a queue that messages are taken from, with the releases of its members. `topology` is that of its virtual
-    /// host; without it, that is read only if the queue has a dead-letter exchange.
+    /// host; without it, that is read only if dead letters matter: those that the queue sends, or those that it receives.
     package static func read(
         _ id: QueueID, at endpoint: any Inspecting, in topology: VhostTopology? = nil
     ) async throws(EndpointError) -> QueueBehaviour {
@@ -199,9 +199,12 @@ extension QueueBehaviour {
         if queue.consumers == nil, rules.dropsHead || rules.expires != nil || queue.autoDelete == true {
             queue.consumers = try await endpoint.listedQueue(id, withStatistics: true).consumers
         }
-        var topology = topology
-        if topology == nil, rules.deadLetterExchange != nil { topology = try await .read(id.vhost, at: endpoint) }
-        return QueueBehaviour(queue, on: broker, nodes: try await members(of: queue, at: endpoint), in: topology)
+        let nodes = try await members(of: queue, at: endpoint)
+        let known = QueueBehaviour(queue, on: broker, nodes: nodes, in: topology)
+        guard topology == nil, known.hasDeadLetterExchange || known.deliveryLimit?.counting == .lostConnections else {
+            return known
+        }
+        return QueueBehaviour(queue, on: broker, nodes: nodes, in: try await .read(id.vhost, at: endpoint))
     }
 
     /// The nodes with their releases; none if the queue can only be on the node that answers.

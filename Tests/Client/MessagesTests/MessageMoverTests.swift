@@ -80,7 +80,7 @@ struct MessageMoverTests {
             let source = QueueSource(order, on: try await connection.openChannel(), isAutoDelete: false, start: (5, 0))
             let plan = try await MovePlan.read(order, at: broker.endpoint)
             let publishing = MoveRun.Publishing(
-                user: nil, room: TargetRoom(source: "old"),
+                user: nil, isImpersonator: false, room: TargetRoom(source: "old"),
                 meter: QueueMeter(channel: broker.channel, endpoint: broker.endpoint))
             let run = MoveRun(
                 order, plan, from: source, to: BrokerTarget(target), publishing: publishing,

@@ -84,7 +84,7 @@ struct MovingMessagesTests {
                 == StatusMessage(
                     outcome: .failed,
                     text: "move from invoices to attic: 5,000 messages moved; "
-                        + "3 stay: their user-id belongs to another user; "
+                        + "3 stay: their user-id belongs to another user (needs the impersonator tag); "
                         + "up to 40 may be duplicated; the broker closed the connection; stopped"))
     }
 

@@ -139,7 +139,9 @@ class Case:
         source, target = self.queues[self.source], self.queues[self.target]
         # Only these releases have a default delivery limit that every return counts towards.
         has_limit = source.kind == "quorum" and self.release in ("4.0", "4.2")
-        return not (source.settings or target.settings or has_limit or self.has_trap)
+        # On 4.3, the dead letters of one quorum queue may arrive in another with more than the default limit.
+        inherits_count = self.release == "4.3" and self.source == "dead" and source.kind == target.kind == "quorum"
+        return not (source.settings or target.settings or has_limit or inherits_count or self.has_trap)
 
 
 Delivery = collections.namedtuple("Delivery", "name queue key tag")
@@ -274,3 +276,19 @@ def test_on_warren_every_message_is_where_its_twin_is_or_in_a_copy_or_its_loss_w
 @pytest.mark.parametrize("release", ["3.13", "4.2", "4.3"], indirect=True)
 def test_on_rabbitmq_every_message_is_where_its_twin_is_or_in_a_copy_or_its_loss_was_named(rabbitmq, release, binary, tmp_path, seed, pytestconfig):
     run_cases(rabbitmq, release, binary, tmp_path, range(seed, seed + (pytestconfig.option.rounds or 300)))
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("product, release", [("rabbitmq", "4.3")], indirect=["release"])
+def test_a_look_at_a_poison_message_in_a_quorum_dead_letter_queue_warns_and_keeps_a_copy(place, release):
+    place.declare("dead", "quorum")
+    place.declare("work", "quorum", dead_letter_exchange="", dead_letter_routing_key="dead")
+    place.channel.basic_publish("", "work", b"poison")
+    for _ in range(21):
+        place.channel.basic_reject(eventually(lambda: place.channel.basic_get("work")[0], "the message").delivery_tag)
+    place.wait("dead", 1)
+    result = place.messages("save", "dead", place.folder / "file", "--yes")
+    print(result.stderr, result.stdout)
+    (copy,) = place.folder.glob("warren/copies/*/*")
+    assert "exceed the delivery limit of 20, it is dropped" in result.stderr and str(copy) in result.stdout, result
+    assert saved(copy) == {"poison"} and place.ready("dead") == 0

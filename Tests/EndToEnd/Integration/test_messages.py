@@ -38,6 +38,28 @@ def browse(console, held):
 
 
 @on_every_broker
+def test_only_an_impersonator_moves_a_message_with_the_user_id_of_another(place, release):
+    def move_as(tags):
+        place.broker.api("PUT", f"users/{place.vhost}", {"password": "secret", "tags": tags})
+        place.broker.api("PUT", f"permissions/{place.vhost}/{place.vhost}", dict.fromkeys(["configure", "write", "read"], ".*"))
+        return place.messages("move", "old", "--to", "new", "--yes")
+
+    place.environment |= {"WARREN_USER": place.vhost, "WARREN_PASSWORD": "secret"}
+    for queue in "old", "new":
+        place.declare(queue, "classic")
+    place.channel.basic_publish("", "old", b"signed", pika.BasicProperties(user_id="guest"))
+    place.wait("old", 1)
+    try:
+        refused = move_as("administrator")
+        assert refused.returncode == 1 and "needs the impersonator tag" in refused.stdout + refused.stderr, refused
+        place.wait("old", 1)
+        assert (moved := move_as("administrator,impersonator")).returncode == 0, moved
+    finally:
+        place.broker.api("DELETE", f"users/{place.vhost}")
+    assert place.read("new", 1, then="ack")[b"signed"]["user_id"] == "guest"
+
+
+@on_every_broker
 @pytest.mark.parametrize("kind", TYPES)
 def test_dead_letters_of_three_causes_are_sent_back_dropped_and_saved_by_keys(place, release, kind, pytestconfig):
     total = 10_000 if pytestconfig.option.rounds else 1_000

@@ -44,6 +44,31 @@ struct QueueBehaviourTests {
             queue.losses(returning: message(deliveries: 20), heldSince: nil) == [.deliveryLimit(20, .lostConnections)])
     }
 
+    /// Measured on 4.3.6: findings/dead-letter-arrives-over-limit.sh.
+    @Test("on 4.3 a dead letter that arrives with more failed deliveries than the limit survives no return")
+    func overTheLimit() throws {
+        let hazards = behaviour(Given.queue("q", "quorum")).losses(returning: message(deliveries: 21), heldSince: nil)
+        var report = ReturnReport(returned: 1, readyBefore: 0, time: Self.now)
+        report.isCountRestored = true
+        #expect(hazards.filter { !$0.isSurvived(after: report) } == [.overDeliveryLimit(20)])
+    }
+
+    @Test(
+        "before reading, that is foreseen if the queue receives the dead letters of one whose limit is no lower",
+        arguments: [
+            ("quorum", 20, 20, true), ("quorum", 5, 20, false), ("quorum", 20, -1, false), ("classic", nil, 20, false),
+            ("classic", nil, 0, true),
+        ] as [(QueueType, Int?, Int, Bool)])
+    func foreseenOverTheLimit(type: QueueType, limitOfWork: Int?, limit: Int, isForeseen: Bool) throws {
+        var arguments: [String: JSONValue] = ["dead-letter-exchange": "", "dead-letter-routing-key": "dead"]
+        arguments["delivery-limit"] = limitOfWork.map(JSONValue.integer)
+        let given = Given(queues: [
+            Given.queue("work", type, arguments), Given.queue("dead", "quorum", ["delivery-limit": .integer(limit)]),
+        ])
+        let dead = try #require(given.topology.behaviour(of: "dead".exact))
+        #expect(dead.hazards(heldSince: nil).contains(.overDeliveryLimit(limit)) == isForeseen)
+    }
+
     @Test(
         "beside a member on 4.2, a 4.3 node reports the returns that count as x-acquired-count",
         arguments: ["4.2.5", "4.3.6"])

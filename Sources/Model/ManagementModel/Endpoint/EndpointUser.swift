@@ -16,6 +16,9 @@ package struct EndpointUser: Hashable, Sendable {
     package var name: String
     /// Its tags, without those that Warren does not know.
     package var tags: Set<Tag>
+    /// Whether it has the tag `impersonator`, and so may publish with the `user-id` of any user. No other tag includes
+    /// that (https://www.rabbitmq.com/docs/validated-user-id).
+    package private(set) var isImpersonator = false
 
     package init(name: String, tags: Set<Tag>) {
         self.name = name
@@ -39,5 +42,6 @@ extension EndpointUser: Decodable {
         let text: String? = container.lenient(.tags)
         let words = list ?? text?.split(separator: ",").map { $0.filter { !$0.isWhitespace } } ?? []
         tags = Set(words.compactMap(Tag.init))
+        isImpersonator = words.contains("impersonator")
     }
 }
