@@ -43,6 +43,8 @@ private struct Watcher {
         observer.record(NodeSignal(node: "c", from: time - 100, to: time, answer: .init(nodes)))
     }
 
+    mutating func watchNothing() { observer.watch([]) }
+
     /// Reads a list of queues.
     mutating func list(_ second: Double, orders: String?) {
         observer.advance(to: second * 1_000, wallClock: second)
@@ -84,6 +86,18 @@ func boundsOfLoss() throws {
     // The broker still reports the queue as running.
     #expect(watcher.line("mail")?.leader == nil)
     #expect(watcher.line("mail")?.leaderlessTime == .init(least: 2_000))
+}
+
+@Test("the outage of a queue that was not watched for a while is not said to last")
+func unwatchedDuringOutage() throws {
+    var watcher = Watcher()
+    watcher.see(1, orders: "a")
+    for second in [2.0, 3] { watcher.see(second, orders: nil, down: "a") }
+    watcher.watchNothing()
+    for second in [8.0, 9] { watcher.see(second, orders: "b", down: "a") }
+    let orders = try #require(watcher.log.queues.first { $0.id.name == "orders" })
+    #expect(watcher.log.periods(of: orders).map(\.end?.state) == [.unknown])
+    #expect(watcher.line("orders")?.leaderlessTime == .init(least: 1_000))
 }
 
 @Test("a leader that is there again at the next look was away for less than lies between the looks")

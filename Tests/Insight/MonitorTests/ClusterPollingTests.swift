@@ -173,6 +173,30 @@ func hitQueuesFirst() {
     #expect(list.queues.prefix(4).map(\.name) == ["q01", "q04", "q07", "q10"])
 }
 
+@Test("a watched quorum queue keeps its place during its election, however many classic queues its node has taken down")
+func electionStaysWatched() {
+    func queues(orders: String, others: String) -> [QueueInfo] {
+        (0...12).map { number in
+            var queue = QueueInfo(vhost: "/", name: number == 0 ? "orders" : "q\(number)")
+            (queue.node, queue.type, queue.state) = number == 0 ? ("a", "quorum", orders) : ("a", "classic", others)
+            return queue
+        }
+    }
+    var list = WatchList()
+    list.probed = (1...3).map { QueueID(vhost: "/", name: "probe.\($0)") }
+    list.offer(Page(whole: queues(orders: "running", others: "running")), QueuePageRequest())
+    let before = Set(list.queues)
+    #expect(before.contains(QueueID(vhost: "/", name: "orders")))
+    // RabbitMQ 4.3.6 lists a quorum queue as down for a moment, and the classic ones until after their node is back.
+    let lists: [(orders: String, others: String, down: Set<String>)] = [
+        ("running", "running", ["a"]), ("down", "down", ["a"]), ("running", "down", ["a"]), ("running", "down", []),
+    ]
+    for (orders, others, down) in lists {
+        list.findAffected(queues(orders: orders, others: others), down: down)
+        #expect(Set(list.queues) == before)
+    }
+}
+
 @Test("what a person added stays on the watch list whatever is hit, and what was taken away does not come back")
 func chosenByHandStays() {
     var list = WatchList()
@@ -182,6 +206,8 @@ func chosenByHandStays() {
     #expect(list.queues.count == 10 && idle.allSatisfy(list.queues.contains))
     list.findAffected(twelve(), down: ["a", "b", "c"])
     #expect(list.queues.count == 10 && idle.allSatisfy(list.queues.contains))
+    list.findAffected(twelve(), down: ["c"])
+    #expect(list.queues.first?.name == "q02")
     list.choose(list.queues.filter { $0.name != "q02" })
     list.findAffected(twelve(), down: ["c"])
     #expect(!list.queues.contains(QueueID(vhost: "/", name: "q02")))

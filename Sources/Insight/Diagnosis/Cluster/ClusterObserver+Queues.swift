@@ -48,6 +48,10 @@ extension ClusterObserver {
     package mutating func watch(_ ids: [QueueID]) {
         let kept = ids.compactMap { id in queues.first { $0.report.id == id } }
         guard kept.map(\.report.id) != queues.map(\.report.id) else { return }
+        // The end of an outage will not be seen, so the log must not say that it lasts.
+        for place in queues.indices where !ids.contains(queues[place].report.id) {
+            update(at: place, to: (.unknown, nil, nil))
+        }
         queues = kept
         updateQueues()
     }
@@ -118,7 +122,9 @@ extension ClusterObserver {
     }
 
     /// The status of a queue, the node that has caused it, and when it was last confirmed.
-    private func status(of queue: WatchedQueue) -> (status: WatchedQueue.Status, cause: ClusterNode?, seenAt: Double?) {
+    private typealias Judgement = (status: WatchedQueue.Status, cause: ClusterNode?, seenAt: Double?)
+
+    private func status(of queue: WatchedQueue) -> Judgement {
         let (report, reportedAt) = (queue.report, queue.reportedAt.lowerBound)
         let nodes = report.members.compactMap { cluster[$0] }
         let away = nodes.filter { isAway($0, for: report) }.sorted { $0.since ?? 0 < $1.since ?? 0 }
@@ -156,7 +162,7 @@ extension ClusterObserver {
 
     /// Compares the status of each queue with its last one, and logs the changes.
     mutating func updateQueues() {
-        for place in queues.indices { update(at: place) }
+        for place in queues.indices { update(at: place, to: status(of: queues[place])) }
         log.update(
             zip(queues, leaderships).map { watched, queue in
                 var line = ClusterTimeline.Queue(
@@ -168,10 +174,10 @@ extension ClusterObserver {
     }
 
     /// Logs the change of one queue, if it has a new status.
-    private mutating func update(at place: Int) {
+    private mutating func update(at place: Int, to new: Judgement) {
         var queue = queues[place]
         defer { queues[place] = queue }
-        let (old, new, report) = (queue, status(of: queue), queue.report)
+        let (old, report) = (queue, queue.report)
         // A node that has gone away may also have taken a new leader with it, which no report has named.
         let isInterrupted = new.status == .electing && new.seenAt.map { $0 - (old.seenAt ?? $0) > 8_000 } == true
         queue.status = new.status

@@ -24,6 +24,8 @@ struct WatchList: Hashable, Sendable {
     private var removed: Set<QueueID> = []
     /// Queues that the last incident hit: those that are down, then those that lost their leader.
     private var hit: [QueueID] = []
+    /// Those of them that are watched. They keep their places, or the end of their outage would not be seen.
+    private var followed: Set<QueueID> = []
     /// The leader of each queue while all nodes were up.
     private var leaders: [QueueID: String] = [:]
     private var offered: [QueueID] = []
@@ -42,9 +44,9 @@ struct WatchList: Hashable, Sendable {
 
     /// The watched queues, the most important first.
     var queues: [QueueID] {
-        let first = probed
-        let wanted = (first + hit.filter { !removed.contains($0) } + (chosen ?? offered)).uniqued()
-        let kept = (first + wanted.filter(added.contains) + wanted).uniqued().prefix(ClusterTimeline.watchedMax)
+        let wanted = (probed + hit.filter { !removed.contains($0) } + (chosen ?? offered)).uniqued()
+        let kept = (probed + wanted.filter(added.contains) + wanted.filter(followed.contains) + wanted).uniqued()
+            .prefix(ClusterTimeline.watchedMax)
         return wanted.filter(kept.contains)
     }
 
@@ -75,10 +77,14 @@ struct WatchList: Hashable, Sendable {
                 lost.append(listed[place])
             }
         }
+        let ids = Set(lost.map(\.id))
+        // For a while after its node is back, a queue may still be listed as down. That is no new incident.
+        if ids.isEmpty || down.isEmpty && ids.isSubset(of: hit) { return }
+        followed = ids.intersection(queues)
         lost.sort { $0.id < $1.id }
         // Queues that are stopped come first: the other replicated queues elect a new leader.
         func isStopped(_ queue: QueueInfo) -> Bool { queue.isDown || !queue.isReplicated }
-        if !lost.isEmpty { hit = (lost.filter(isStopped) + lost.filter { !isStopped($0) }).map(\.id) }
+        hit = (lost.filter(isStopped) + lost.filter { !isStopped($0) }).map(\.id)
     }
 
     /// Finds the watched queues that never confirm, so that other queues can take their places.
