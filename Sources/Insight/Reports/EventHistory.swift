@@ -98,7 +98,8 @@ package struct EventHistory: Sendable {
                 continue
             }
             var end = LoggedEvent(problem, at: problem.end.map { monitor.wallClock + $0 } ?? now)
-            (end.level, end.text) = (.good, "ended: " + end.text)
+            (end.level, end.text) =
+                problem.hasLostQueue ? (.warning, "was down, and is no longer listed") : (.good, "ended: " + end.text)
             news.append(end)
         }
         add(Array(news.prefix(Self.maxAtOnce)))

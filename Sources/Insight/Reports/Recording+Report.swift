@@ -145,8 +145,10 @@ private struct Report {
 
     private func table(_ heads: [String], _ rows: [[String]], otherwise: String = "Nothing.") -> String {
         guard !rows.isEmpty else { return otherwise }
-        return ([heads, heads.map { _ in "---" }] + rows.map { $0.map(escaped) })
-            .map { "| " + $0.joined(separator: " | ") + " |" }.joined(separator: "\n")
+        let filled = heads.indices.filter { column in rows.contains { !$0[column].isEmpty } }
+        return ([heads, heads.map { _ in "---" }] + rows)
+            .map { row in "| " + filled.map { escaped(row[$0]) }.joined(separator: " | ") + " |" }
+            .joined(separator: "\n")
     }
 
     /// A time in which a node or a link was not well, in words.

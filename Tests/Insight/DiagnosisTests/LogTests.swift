@@ -17,6 +17,17 @@ import WarrenManagementModel
         #expect(watch.alarms.isEmpty && watch.diagnosis.log.ended.map(\.end) == [290])
     }
 
+    @Test("a queue that was down and has disappeared is told apart from one that is back")
+    func lostQueue() throws {
+        var watch = try Watch(minutes: 1) { scene in
+            for name in ["durable", "transient"] { scene.queue(name, more: ["state": "down"]) }
+        }
+        #expect(watch.alarms == ["critical queue-down durable", "critical queue-down transient"])
+        try watch.pass(20) { $0.queue("durable") }
+        #expect(watch.alarms.isEmpty)
+        #expect(watch.diagnosis.log.ended.filter(\.hasLostQueue).map(\.subject.name) == ["transient"])
+    }
+
     @Test("while the queues cannot be read, their problems last and the verdict has a gap")
     func unreadable() throws {
         var watch = try Watch(minutes: 3, stuck)

@@ -48,6 +48,8 @@ package struct Problem: Sendable {
     package internal(set) var end: Seconds?
     /// Whether it has ended only because its subject now has another problem.
     package internal(set) var isSuperseded = false
+    /// Whether it has ended because its queue, which was down, has disappeared. One that is not durable does that.
+    package internal(set) var hasLostQueue = false
     /// The figure that shows it best. A recording has none.
     package internal(set) var chart: Chart?
 

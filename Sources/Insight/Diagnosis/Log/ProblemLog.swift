@@ -55,6 +55,9 @@ package struct ProblemLog: Sendable, Codable {
                 continue
             }
             problem.end = problem.kind.isOfCluster ? now : problem.seenAt
+            problem.hasLostQueue =
+                problem.kind == .queueDown && !facts.observed.isScreened
+                && facts.observed.queues[problem.subject.id] == nil
             ended = ended.suffix(Self.maxEnded - 1) + [problem]
         }
         let order = Dictionary(uniqueKeysWithValues: zip(Problem.Kind.allCases, 0...))
