@@ -118,6 +118,16 @@ func detail() throws {
     #expect(state.keyScope == .panel(.queues))
 }
 
+@Test("a narrow screen cuts the tags of a queue's consumers, and keeps the other columns")
+func longConsumerTag() throws {
+    var queue = Fixture.stalled(ready: 1)
+    queue.consumerDetails?[0].consumerTag = "amq.ctag-" + String(repeating: "x", count: 90)
+    var state = try Fixture.console(monitor: Fixture.monitor(queues: [queue]))
+    _ = state.press([.enter])
+    #expect(state.lines.contains("   CLIENT              PREFETCH  ACK USER TAG"))
+    #expect(state.lines.contains { $0.hasPrefix("   10.0.4.17:50112 (1)       10  yes pay  amq.ctag-x") })
+}
+
 @Test("a queue that is gone leaves its detail open and says so")
 func detailOfGoneQueue() throws {
     var state = try Fixture.console()

@@ -33,7 +33,9 @@ package enum QueuePane: String, CaseIterable, Sendable {
                 ]
             }
             if consumers.isEmpty { return [.row("no consumers", .dim, nil)] }
-            return LinkConsumers.lines(consumers, detail(state)?.links, others: table)
+            return LinkConsumers.lines(consumers, detail(state)?.links) {
+                table($0, width: state.panelSize.columns - 6)
+            }
         case .bindings:
             if let error = state.monitor.detail.error { return [.row(error.message, .critical, nil)] }
             guard let bindings = bindings(state) else { return [.row("loading …", .dim, nil)] }
@@ -76,11 +78,11 @@ package enum QueuePane: String, CaseIterable, Sendable {
         return detail
     }
 
-    private static func table(_ consumers: [ConsumerInfo]) -> [ObjectDetail.Line] {
+    private static func table(_ consumers: [ConsumerInfo], width room: Int) -> [ObjectDetail.Line] {
         let rows = [["CLIENT", "PREFETCH", "ACK", "USER", "TAG"]] + consumers.map(cells)
         let links = [nil] + consumers.map { $0.channelDetails?.name.map { ObjectDetail.Link(opens: .channel($0)) } }
-        // Lines of equal length are cut at the same place on a narrow screen.
-        let lines = TextTable.lines(rows, figures: 1..<2)
+        // A narrow screen cuts the tags. Lines of equal length are cut at the same place in a box that is narrower still.
+        let lines = TextTable.lines(rows, figures: 1..<2).map { TextWidth.cutEnd($0, room) }
         let width = lines.widest { $0 }
         return lines.map { TextWidth.padRight($0, width) }.enumerated().map {
             .row($1, $0 == 0 ? .dim : .text, links[$0])
