@@ -23,7 +23,7 @@ extension Drill {
             case .endToEnd: try await EndToEndDrill(bench: bench).run()
             }
         } catch {
-            bench.note(problem: Task.isCancelled ? "The drill was stopped." : "The drill was aborted: \(error).")
+            bench.note(problem: Task.isCancelled ? "The drill was stopped." : "The drill was aborted: \(error)")
         }
         // A new task, because this one may be cancelled.
         return await Task { await bench.finish() }.value

@@ -125,7 +125,10 @@ final class DrillRun: Sendable {
     /// Tells what a long experiment has seen so far.
     func tell(_ saw: String) { change { $0.checks[$0.checks.count - 1].saw = saw } }
 
-    func note(problem: String) { state.withLock { $0.report.problems.append(problem) } }
+    /// Adds a sentence, with a full stop unless it ends in a broker's text that has one.
+    func note(problem: String) {
+        state.withLock { $0.report.problems.append(problem.hasSuffix(".") ? problem : problem + ".") }
+    }
 
     private func require(_ need: Precondition) throws {
         switch need {
@@ -196,12 +199,12 @@ final class DrillRun: Sendable {
             try await restartAll()
         } catch {
             let names = state.withLock { $0.down.map(\.name).joined(separator: ", ") }
-            note(problem: "\(names.isEmpty ? "A node" : names) may still be down, so start it: \(error).")
+            note(problem: "\(names.isEmpty ? "A node" : names) may still be down, so start it: \(error)")
         }
         do {
             try await deleteDeclarations()
         } catch {
-            note(problem: "Queues, exchanges and policies named \(prefix)* may be left behind: \(error).")
+            note(problem: "Queues, exchanges and policies named \(prefix)* may be left behind: \(error)")
         }
         await closeClients()
         change { $0.finish() }
