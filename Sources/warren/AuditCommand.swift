@@ -32,7 +32,7 @@ struct AuditCommand: AsyncParsableCommand {
     @Argument(help: EndpointOptions.addressHelp) var addresses: [String] = []
     @OptionGroup var remote: EndpointOptions
 
-    @Option(help: ArgumentHelp("Audit a definitions file instead of a broker.", valueName: "file"))
+    @Option(help: ArgumentHelp("Audit a definitions file instead of a broker.", valueName: "file"), completion: .file())
     var file: String?
 
     @Option(help: "Format of the report.")
@@ -44,7 +44,7 @@ struct AuditCommand: AsyncParsableCommand {
     @Option(
         help: ArgumentHelp(
             "Findings to ignore, one per line: RULE [NAME] [in VHOST].",
-            discussion: "* matches any text, and # starts a comment line.", valueName: "file"))
+            discussion: "* matches any text, and # starts a comment line.", valueName: "file"), completion: .file())
     var ignore: String?
 
     @Option(

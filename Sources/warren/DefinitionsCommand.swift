@@ -20,7 +20,7 @@ struct DefinitionsCommand: ParsableCommand {
         @Argument(
             help: ArgumentHelp(
                 "The broker's addresses, then the file. An existing file is not overwritten.",
-                valueName: "address-or-file"))
+                valueName: "address-or-file"), completion: .file())
         var words: [String]
 
         func run() async throws {
@@ -98,7 +98,7 @@ struct DefinitionsCommand: ParsableCommand {
         @Argument(
             help: ArgumentHelp(
                 "The broker's addresses, then a definitions file unless --from is given.",
-                valueName: "address-or-file"))
+                valueName: "address-or-file"), completion: .file())
         var words: [String] = []
 
         @Option(

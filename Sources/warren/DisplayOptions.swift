@@ -20,7 +20,7 @@ struct DisplayOptions: ParsableArguments {
     @Option(help: ArgumentHelp("A theme's name, or the path of a theme file.", valueName: "name"))
     var theme: String?
 
-    @Option(help: ArgumentHelp("Record the session for warren replay.", valueName: "file"))
+    @Option(help: ArgumentHelp("Record the session for warren replay.", valueName: "file"), completion: .file())
     var record: String?
 
     @Option(

@@ -45,7 +45,9 @@ struct DrillCommand: ParsableCommand {
                 """)
 
         /// Checked only in `run`: the value of an unknown option would be reported as an unknown drill.
-        @Argument(help: ArgumentHelp("The drills to run; see 'warren drill list'.", valueName: "name"))
+        @Argument(
+            help: ArgumentHelp("The drills to run; see 'warren drill list'.", valueName: "name"),
+            completion: .list(Drill.allCases.map(\.rawValue)))
         var names: [String] = []
 
         @Option(

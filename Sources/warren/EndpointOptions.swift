@@ -20,7 +20,9 @@ struct EndpointOptions: ParsableArguments {
         help: ArgumentHelp("Same as the address argument; one per node.", valueName: "address"))
     var addresses: [String] = []
 
-    @Option(help: ArgumentHelp("A broker saved in config.yaml; :context adds one.", valueName: "name"))
+    @Option(
+        help: ArgumentHelp("A broker saved in config.yaml; :context adds one.", valueName: "name"),
+        completion: .custom(contextNames))
     var context: String?
 
     @Option(help: ArgumentHelp("Only this vhost; defaults to the context's vhost.", valueName: "name"))
@@ -31,10 +33,10 @@ struct EndpointOptions: ParsableArguments {
     @Flag(help: "Send the password over plain HTTP to another machine.")
     var insecure = false
 
-    @Option(help: ArgumentHelp("CA certificates to verify the broker with.", valueName: "file"))
+    @Option(help: ArgumentHelp("CA certificates to verify the broker with.", valueName: "file"), completion: .file())
     var cacertfile: String?
 
-    @Option(help: ArgumentHelp("Client certificate; requires --keyfile.", valueName: "file"))
+    @Option(help: ArgumentHelp("Client certificate; requires --keyfile.", valueName: "file"), completion: .file())
     var certfile: String?
 
     @Option(help: ArgumentHelp("The private key of --certfile.", valueName: "file", visibility: .hidden))
@@ -47,6 +49,12 @@ struct EndpointOptions: ParsableArguments {
 
     @Option(name: .customLong("metrics"), help: ArgumentHelp("Each node's Prometheus URL, or off.", valueName: "url"))
     var metricsAddresses: [String] = []
+
+    /// What a shell offers for `--context`; nothing if the file is invalid, which the command itself will report.
+    @Sendable private static func contextNames(_: [String], _: Int, prefix: String) -> [String] {
+        let file = try? ContextFile.load(path: nil, environment: ProcessInfo.processInfo.environment)
+        return (file?.contexts ?? []).map(\.name).filter { $0.hasPrefix(prefix) }
+    }
 
     var namesBroker: Bool { context != nil || !addresses.isEmpty }
 

@@ -7,7 +7,7 @@ struct LoginOptions: ParsableArguments {
     @Option(help: ArgumentHelp("User to log in as; serve adds it as an administrator.", valueName: "name"))
     var user: String?
 
-    @Option(help: ArgumentHelp("File with the password on its first line.", valueName: "file"))
+    @Option(help: ArgumentHelp("File with the password on its first line.", valueName: "file"), completion: .file())
     var passwordFile: String?
 
     func validate() throws {

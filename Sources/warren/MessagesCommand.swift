@@ -32,7 +32,7 @@ struct MessagesCommand: ParsableCommand {
         @Argument(
             help: ArgumentHelp(
                 "The broker's addresses, the queue, and a new file. With --take, an existing save file is appended to.",
-                valueName: "address-queue-file")) var words: [String]
+                valueName: "address-queue-file"), completion: .file()) var words: [String]
         @Flag(help: "Remove each message from the queue once it is on disk.") var take = false
         @OptionGroup var options: Options
 
@@ -53,7 +53,7 @@ struct MessagesCommand: ParsableCommand {
         @Argument(
             help: ArgumentHelp(
                 "The broker's address, the file, and the queue if it is not the one that the messages were saved from.",
-                valueName: "address-file-queue")) var words: [String]
+                valueName: "address-file-queue"), completion: .file()) var words: [String]
         @Option(help: ArgumentHelp("Begin at this line of the file.", valueName: "number")) var fromLine: Int?
         @OptionGroup var options: Options
 

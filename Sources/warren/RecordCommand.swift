@@ -20,7 +20,7 @@ struct RecordCommand: AsyncParsableCommand {
             passwords or message bodies. View it with 'warren replay FILE'.
             """)
 
-    @Argument(help: "The file to create.") var file: String
+    @Argument(help: "The file to create.", completion: .file()) var file: String
     @Argument(help: EndpointOptions.addressHelp) var addresses: [String] = []
     @OptionGroup var remote: EndpointOptions
 

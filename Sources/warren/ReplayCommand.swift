@@ -9,7 +9,7 @@ struct ReplayCommand: AsyncParsableCommand, ConsoleHost {
     static let configuration = CommandConfiguration(
         commandName: "replay", abstract: "Open the console on a recording, or report on it.")
 
-    @Argument(help: "A file written by 'warren record', --record or ctrl-w.") var file: String
+    @Argument(help: "A file written by 'warren record', --record or ctrl-w.", completion: .file()) var file: String
     @Flag(help: "Print the incident as Markdown. The default without a terminal.") var report = false
     @OptionGroup var display: DisplayOptions
 

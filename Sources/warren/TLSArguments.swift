@@ -10,21 +10,24 @@ struct TLSArguments: ParsableArguments {
         name: .customLong("tls-certificate"),
         help: ArgumentHelp(
             "Open ports for AMQPS and HTTPS with this certificate (PEM, followed by any intermediates).",
-            valueName: "file"))
+            valueName: "file"), completion: .file())
     var certificate: String?
 
-    @Option(name: .customLong("tls-key"), help: ArgumentHelp("The private key of that certificate.", valueName: "file"))
+    @Option(
+        name: .customLong("tls-key"), help: ArgumentHelp("The private key of that certificate.", valueName: "file"),
+        completion: .file())
     var key: String?
 
     @Option(
         name: .customLong("tls-passphrase-file"),
-        help: ArgumentHelp("A file whose first line is the passphrase of an encrypted key.", valueName: "file"))
+        help: ArgumentHelp("A file whose first line is the passphrase of an encrypted key.", valueName: "file"),
+        completion: .file())
     var passphraseFile: String?
 
     @Option(
         name: .customLong("tls-authorities"),
-        help: ArgumentHelp("Ask clients for a certificate signed by one of these CAs.", valueName: "file")
-    )
+        help: ArgumentHelp("Ask clients for a certificate signed by one of these CAs.", valueName: "file"),
+        completion: .file())
     var authorities: String?
 
     @Flag(name: .customLong("tls-require-certificate"), help: "Refuse TLS clients that do not present a certificate.")

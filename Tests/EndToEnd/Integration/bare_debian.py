@@ -100,7 +100,8 @@ def main(package, root):
     libraries = {line.split()[0].partition(".so")[0] for line in listed if "=>" in line}
     check(libraries <= SYSTEM_LIBRARIES, f"the file loads {', '.join(sorted(libraries))}")
 
-    check("messages" in output(*inside, "zcat", "/usr/share/man/man1/warren.1.gz"), "the manual page has the subcommands")
+    manual = output(*inside, "zcat", "/usr/share/man/man1/warren.1.gz")
+    check("messages" in manual and "\n.Nd " in manual and manual.count("EXIT STATUS") == 1, "the manual page is complete")
     completing = "source /usr/share/bash-completion/completions/warren && complete -p warren"
     check("warren" in output(*inside, "bash", "-c", completing), "bash loads the completions")
 

@@ -393,6 +393,20 @@ def test_the_help_is_short_and_begins_with_five_examples(binary):
     assert all(option in serve and option not in "".join(lines) for option in ("--nodes", "--data", "--tls-certificate"))
 
 
+@pytest.mark.parametrize("typed, offered", [
+    ("replay inc", "incident.jsonl.gz"), ("definitions import localhost inc", "incident.jsonl.gz"),
+    ("--password-file inc", "incident.jsonl.gz"), ("check --context pro", "production"), ("drill run quo", "quorum")])
+def test_bash_completes_files_contexts_and_drills(binary, tmp_path, typed, offered):
+    (tmp_path / "incident.jsonl.gz").touch()
+    (tmp_path / "warren/config.yaml").write_text('contexts: {production: {url: "http://a"}, staging: {url: "http://b"}}')
+    script = """cd "$0" && source <("$1" --generate-completion-script bash)
+        COMP_WORDS=("$@") COMP_CWORD=$(($# - 1)) COMP_LINE="$*" COMP_POINT=${#COMP_LINE}
+        _warren "$1" "${@: -1}" "${@: -2:1}"
+        echo "${COMPREPLY[@]}"
+    """
+    assert output("bash", "-c", script, tmp_path, binary, *typed.split()).split() == [offered]
+
+
 def test_the_version_is_the_newest_of_the_changelog(binary):
     changelog = (HERE.parents[2] / "docs/CHANGELOG.md").read_text()
     assert output(binary, "--version").split() == ["warren", re.search(r"^## (\d\S+)", changelog, re.M)[1]]
