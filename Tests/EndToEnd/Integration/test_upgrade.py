@@ -139,8 +139,9 @@ def test_three_nodes_go_from_3_13_to_4_2_by_the_checklist_alone(new_rabbitmq, ne
     place.connection = connect(place, "test")
     place.channel = place.connection.channel()
 
-    assert {name for name in APPLICATIONS if not works(place, name)} == named
+    # First, because an application that connects and leaves returns messages, which may change their order.
     assert list(place.read("invoices", 500, "ack")) == invoices
+    assert {name for name in APPLICATIONS if not works(place, name)} == named
     assert set(confirmed) <= set(place.read("orders", place.ready("orders"), "ack"))
     assert ("required-flag", "khepri_db") in checklist(place, "4.3")
     print(f"3 nodes started at the first attempt; broken clients: {sorted(named)}; {len(confirmed)} + 500 confirmed, none lost")
