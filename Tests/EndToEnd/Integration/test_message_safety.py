@@ -12,11 +12,13 @@ import contextlib
 import dataclasses
 import json
 import random
+import re
 import time
 
 import pika
 import pytest
 
+from brokers import eventually
 from place import Place
 
 HOUR_MS, SHORT_MS, DELAY_MS = 3_600_000, 1_000, 100
@@ -130,7 +132,8 @@ class Case:
             "send back": [["move", "dead", "--to-origin"]]}[self.action]
         done = [place.messages(*words, "--yes", *["--no-copy"] * (not self.keeps_copies)) for words in commands]
         assert all(each.returncode in (0, 1) for each in done), done
-        notices = [line for each in done for line in each.stderr.splitlines() if not line.startswith("warren: ")]
+        # Neither an error nor the progress of a slow move is a notice.
+        notices = [line for each in done for line in each.stderr.splitlines() if not re.match(r"warren: |\d+ messages?, [\d.]+/s$", line)]
         return "\n".join(notices), "".join(each.stdout for each in done)
 
     @property
