@@ -3,16 +3,15 @@ import WarrenBasics
 package import WarrenManagementModel
 
 extension DefinitionsComparison {
-    /// The differences under a head for each verdict, then the notes and the summary.
+    /// The differences under a heading for each verdict, then the notes and the summary.
     package var lines: [String] {
-        let heads = [
-            "An import would add:", "An import would change (here → source):",
-            "An import cannot change (here → source):",
+        let headings = [
+            "An import adds:", "An import changes (here → source):", "An import cannot change (here → source):",
             "Only on this broker; an import keeps them:",
         ]
-        let groups = heads.enumerated().flatMap { rank, head in
+        let groups = headings.enumerated().flatMap { rank, heading in
             let lines = differences.filter { $0.verdict.label.rank == rank }.map { "  " + $0.line }
-            return lines.isEmpty ? [] : [head] + lines
+            return lines.isEmpty ? [] : [heading] + lines
         }
         return (groups + notes + [summary.capitalizedFirst + "."])
     }
