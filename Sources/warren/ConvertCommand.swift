@@ -41,8 +41,13 @@ extension MessagesCommand {
                     }
                     var order = Conversion.order(for: plan.names.queue, safetyCopies: options.safetyCopies(of: target))
                     order.allowsConversion = options.allowConversion
-                    let result = try await convert(order, at: endpoint, by: target.mover)
-                    if result.problem != nil { throw Failure("\(order.from.name) was not converted", .no) }
+                    let failure = "\(order.from.name) was not converted"
+                    do {
+                        let result = try await convert(order, at: endpoint, by: target.mover)
+                        if result.problem != nil { throw Failure(failure, .no) }
+                    } catch EndpointError.notBegun(_, let reason) {
+                        throw Failure("\(failure): \(reason)", .no)
+                    }
                 }
             }
         }

@@ -92,4 +92,9 @@ struct ConversionPlanTests {
         #expect(
             text.contains("has no priorities") && text.contains("message-ttl=9") && text.contains("TTLs start again"))
     }
+
+    @Test("it says that messages of other protocols may lose fields, although their clients have been stopped")
+    func otherProtocols() throws {
+        #expect(try plan().lines.contains { $0.contains("published over AMQP 1.0 or MQTT may lose fields") })
+    }
 }

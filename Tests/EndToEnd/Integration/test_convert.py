@@ -17,6 +17,7 @@ from brokers import eventually, run, tethered
 
 LONG = pytest.mark.long
 MIRRORS = {"ha-mode": "all", "ha-sync-mode": "automatic"}
+LIMITS = {"max-length": 100_000, "overflow": "reject-publish"}
 
 
 class Relay(http.server.ThreadingHTTPServer):
@@ -57,7 +58,7 @@ class Shop:
     def __init__(self, place):
         self.place, self.channel, self.relay = place, place.channel, Relay(place.broker)
         place.configure(url=f"http://127.0.0.1:{self.relay.server_port}")
-        self.policy("ha", "^jobs", {**MIRRORS, "max-length": 100_000, "overflow": "reject-publish"})
+        self.policy("ha", "^jobs", {**MIRRORS, **LIMITS})
         self.channel.exchange_declare("shop", "topic", durable=True)
 
     def api(self, verb, kind, rest="", body=None):
@@ -142,8 +143,7 @@ def test_a_queue_keeps_its_name_bindings_settings_and_messages_even_if_the_comma
     assert shop.types() == {"jobs": "quorum"} and shop.bindings() == bindings
     assert [exchange for exchange in shop.api("GET", "exchanges") if exchange["name"].startswith("warren.")] == []
     shop.channel.queue_declare("jobs", durable=True, arguments={"x-queue-type": "quorum", "x-dead-letter-exchange": "amq.fanout"})
-    limits = {"max-length": 100_000, "overflow": "reject-publish"}
-    eventually(lambda: shop.api("GET", "queues", "/jobs").get("effective_policy_definition") == limits, "the policy's limits")
+    eventually(lambda: shop.api("GET", "queues", "/jobs").get("effective_policy_definition") == LIMITS, "the policy's limits")
     assert shop.take("jobs") == sent
     assert "already a quorum queue" in shop.convert("jobs").stdout
 
@@ -160,6 +160,19 @@ def test_a_client_that_declares_the_queue_in_between_gets_all_messages_back(shop
     assert result.returncode == 1 and "rolled back: a client has declared it again as a classic queue" in result.stdout, result
     assert shop.types() == {"jobs": "classic"} and shop.bindings() == bindings and shop.take("jobs") == sent
     assert [policy["name"] for policy in shop.api("GET", "policies")] == ["ha"]
+
+
+@LONG
+@pytest.mark.parametrize("is_redeclared", [False, True])
+def test_the_new_queue_gets_its_policy_even_if_someone_else_has_deleted_the_classic_one(shop, is_redeclared):
+    shop.fill("jobs", 10)
+    assert shop.killed(["jobs"], changes=1, counting="PUT /api/queues/").returncode == -signal.SIGKILL
+    shop.channel.queue_delete("jobs")
+    if is_redeclared:
+        shop.channel.queue_declare("jobs", durable=True, arguments={"x-queue-type": "quorum"})
+    result = shop.convert("jobs")
+    assert result.returncode == 0 and shop.types() == {"jobs": "quorum"}, result
+    eventually(lambda: shop.api("GET", "queues", "/jobs").get("effective_policy_definition") == LIMITS, "the policy's limits")
 
 
 @LONG
@@ -193,7 +206,7 @@ def test_an_active_consumer_is_named_and_not_closed(shop):
     with pika.BlockingConnection(parameters) as client:
         client.channel().basic_consume("jobs", lambda *_: None)
         result = shop.convert("jobs")
-        assert result.returncode != 0 and "it is consumed by packer (user guest on 127.0.0.1" in result.stderr, result
+        assert result.returncode == 1 and "it is consumed by packer (user guest on 127.0.0.1" in result.stderr, result
         client.process_data_events()
         assert shop.types() == {"jobs": "classic"} and shop.channel.queue_declare("jobs", passive=True).method.consumer_count == 1
 

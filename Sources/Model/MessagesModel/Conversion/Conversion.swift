@@ -200,7 +200,10 @@ package struct Conversion {
         let redeclared = "a client has declared it again as a classic queue"
         let found = try await find(queue)
         if let found {
-            if found.type == .quorum { return nil }
+            if found.type == .quorum {
+                try await addPolicy()
+                return nil
+            }
             if try await endpoint.bindings(.fromExchange(temporary)).contains(where: { $0.destination === queue.name })
             {
                 return "an earlier run had begun to roll back"
@@ -211,7 +214,9 @@ package struct Conversion {
         }
         var isDeleted = found == nil
         do throws(EndpointError) {
-            if !isDeleted {
+            if isDeleted {
+                try await addPolicy()
+            } else {
                 try await waitForConsumersToLeave(queue)
                 try await transfer(from: queue, to: temporary)
                 isDeleted = true
@@ -229,10 +234,18 @@ package struct Conversion {
         }
     }
 
+    private func exists(_ policy: PolicyInfo) async throws(EndpointError) -> Bool {
+        try await endpoint.policies(vhost: policy.vhost).contains { $0.id == policy.id }
+    }
+
+    /// Adds the new queue's policy, if it needs one. An earlier run may not have come this far, even if the classic queue is
+    /// gone: it can expire, or be deleted by someone else.
+    private func addPolicy() async throws(EndpointError) {
+        if let policy = plan.record.policy, try await !exists(policy) { try await endpoint.setPolicy(policy) }
+    }
+
     private func restoreClassicQueue() async throws(EndpointError) {
-        if let policy = plan.record.policy,
-            try await endpoint.policies(vhost: queue.vhost).contains(where: { $0.id == policy.id })
-        {
+        if let policy = plan.record.policy, try await exists(policy) {
             try await endpoint.clearPolicy(vhost: policy.vhost, name: policy.name)
         }
         if try await find(queue) == nil {
@@ -315,7 +328,7 @@ package struct Conversion {
     /// The policy comes first, so that the queue is missing only between two requests.
     private func deleteClassicQueue() async throws(EndpointError) {
         try await endpoint.requireNoMessages(in: queue)
-        if let policy = plan.record.policy { try await endpoint.setPolicy(policy) }
+        try await addPolicy()
         try await endpoint.deleteQueue(vhost: queue.vhost, name: queue.name, ifEmpty: true, ifUnused: true)
     }
 

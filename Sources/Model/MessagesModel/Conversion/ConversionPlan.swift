@@ -253,12 +253,17 @@ package struct ConversionPlan: Sendable {
             "Converts \(queue.name) to a quorum queue. It keeps its name, its bindings and its messages\(count), in order and with "
                 + "their routing keys.",
             settings.isEmpty
-                ? "It will have no limits or other settings." : "Its settings will be: \(listed(settings)).",
+                ? "It will have the broker's default settings." : "Its settings will be: \(listed(settings)).",
             policySentence,
             lost.isEmpty ? nil : "These policy keys do not exist for quorum queues: \(lost.joined(separator: ", ")).",
             "The messages pass through a temporary queue and exchange, \(names.temporary.name), and consumers will see "
                 + "that exchange's name. A CC header becomes CC-moved.",
-            "TTLs start again. Messages that could expire are also saved to a safety copy, unless copies are turned off.",
+            // The clients of such messages have been stopped, and most of the messages do not show their protocol.
+            broker.product == .rabbitMQ
+                ? "The messages are moved over AMQP 0-9-1. Any that were published over AMQP 1.0 or MQTT may lose fields, such as "
+                    + "their subject or expiry time." : nil,
+            "TTLs start again. Messages that the queue's TTL or expiry could drop are also saved to a safety copy, unless "
+                + "copies are turned off.",
         ].compactMap { $0 }
     }
 
