@@ -130,6 +130,22 @@ struct ReportTests {
         #expect(try found(file("4.0.5")) == ["warning delivery-limit q"])
     }
 
+    @Test(
+        "since RabbitMQ 4.3, a poison message arrives in a quorum dead-letter queue over its limit, and one look drops it",
+        arguments: [("4.3.6", 20, true), ("4.3.6", 19, false), ("4.3.6", -1, false), ("4.2.5", 20, false)])
+    func deadLetterOverLimit(version: String, sourceLimit: Int, isOverLimit: Bool) throws {
+        let file = """
+            {"rabbit_version": "\(version)", "queues": [
+              {"name": "jobs", "arguments": {"x-queue-type": "quorum", "x-delivery-limit": \(sourceLimit),
+                                             "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dead"}},
+              {"name": "dead", "arguments": {"x-queue-type": "quorum"}}]}
+            """
+        let finding = try #require(AuditReport(try survey(file)).findings.first { $0.rule == .deliveryLimit })
+        #expect(finding.subject.id.name == "dead")
+        #expect(finding.severity == (isOverLimit ? .warning : .note))
+        #expect(finding.loss.contains("exceeded the delivery limit of jobs") == isOverLimit)
+    }
+
     @Test("only the policy of the highest priority that fits the queue's type counts, beside the operator's")
     func policies() throws {
         let file = """

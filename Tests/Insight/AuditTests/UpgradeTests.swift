@@ -70,6 +70,68 @@ struct UpgradeTests {
         #expect(try checklist(survey(["3.12.14"], queues: queues, policies: policies), to: "4.2").items.isEmpty)
     }
 
+    @Test("an unfinished conversion comes first, and no policy of its vhost may lose ha-mode until it is over")
+    func unfinishedConversion() throws {
+        func list(_ more: String) throws -> UpgradeChecklist {
+            let temporary =
+                #"{"vhost":"/","name":"warren.convert.jobs","type":"quorum","arguments":{"x-delivery-limit":9}}"#
+            let policies = ["/", "other"].map {
+                PolicyInfo(vhost: $0, name: "ha", pattern: ".*", definition: ["ha-mode": "all", "message-ttl": 5])
+            }
+            return try checklist(survey(cluster, queues: "[\(temporary)\(more)]", policies: policies), to: "4.2")
+        }
+        let policies = ["mirroring-policy ha", "mirroring-policy ha (fix)"]
+        #expect(try list("").found == ["unfinished-conversion jobs (fix)"] + policies)
+        #expect(try list("").items[1].detail == "first finish the conversion of jobs")
+        #expect(try list(#",{"vhost":"/","name":"jobs","policy":"ha"}"#).found == list("").found)
+        let lock = #",{"vhost":"/","name":"warren.converting.jobs","exclusive":true}"#
+        #expect(try list(lock).found == ["unfinished-conversion jobs"] + policies)
+    }
+
+    @Test("a policy that will still not apply to quorum queues says why, and one with an unreadable pattern has no key")
+    func remainingKeys() throws {
+        let policies = [
+            PolicyInfo(vhost: "/", name: "a", pattern: "a", definition: ["ha-mode": "all", "queue-mode": "lazy"]),
+            PolicyInfo(
+                vhost: "/", name: "b", pattern: "b", appliesTo: "classic_queues",
+                definition: ["ha-mode": "all", "max-length": 5]),
+            PolicyInfo(vhost: "/", name: "c", pattern: "c", definition: ["ha-mode": "all", "max-length": 5]),
+            PolicyInfo(vhost: "/", name: "d", pattern: "(", definition: ["ha-mode": "all"]),
+        ]
+        let items = try checklist(survey(cluster, policies: policies), to: "4.2").items
+        let still = "it will still not apply to quorum queues, because of "
+        #expect(items.prefix(3).map(\.detail) == [still + "queue-mode", still + "apply-to classic_queues", ""])
+        #expect(items.map { $0.fix != nil } == [true, true, true, false])
+    }
+
+    @Test("a dead-letter exchange that is missing or leads to no queue does not make the new delivery limit look safe")
+    func deadEnd() throws {
+        let queues = ["bound", "missing", "unbound"].map {
+            #"{"vhost":"/","name":"\#($0)","type":"quorum","arguments":{"x-dead-letter-exchange":"\#($0)"}}"#
+        }
+        var broker = try survey(cluster, queues: #"[\#(queues.joined(separator: ",")),{"vhost":"/","name":"dead"}]"#)
+        broker.exchanges = try ["bound", "unbound"].map {
+            try decoded(#"{"vhost":"/","name":"\#($0)","type":"fanout"}"#)
+        }
+        broker.bindings = [BindingInfo(vhost: "/", source: "bound", destination: "dead", routingKey: "")]
+        let list = try checklist(broker, to: "4.2")
+        #expect(list.found == ["delivery-limit bound", "delivery-limit missing (fix)", "delivery-limit unbound (fix)"])
+        #expect(list.items.map { $0.detail.hasSuffix("but no queue would get such messages") } == [false, true, true])
+    }
+
+    @Test("a file is checked only if it names its release")
+    func file() throws {
+        func list(_ fields: String) throws -> UpgradeChecklist {
+            let json = #"{\#(fields) "queues": [{"name": "q", "durable": false}]}"#
+            return try checklist(BrokerSnapshot(try decoded(json), file: "definitions.json"), to: "4.3")
+        }
+        let refusal = #expect(throws: EndpointError.self) { try list("") }
+        #expect(refusal?.reason.contains("rabbit_version") == true)
+        #expect(try list(#""rabbit_version": "4.2.5","#).found == ["transient-queue q"])
+        #expect(
+            try list(#""rabbit_version": "4.3.6","#).path == "The file is from 4.3, so there is no upgrade to check.")
+    }
+
     @Test("an experimental flag is never offered, and an enabled khepri_db on 3.13 is a blocker")
     func flags() throws {
         func found(_ versions: [String], to goal: String, khepri: String, stability: String = "experimental") throws

@@ -7,7 +7,7 @@ extension BrokerSnapshot {
         let mirrors = definitions.policies?.contains { $0.definition["ha-mode"] != nil } == true
         let version = definitions.rabbitVersion ?? (mirrors ? "3.13" : "4.3")
         self.init(source: file, broker: EndpointCapabilities(product: .rabbitMQ, version: version))
-        isLive = false
+        (isLive, isVersionAssumed) = (false, definitions.rabbitVersion == nil)
         let unnamed = only ?? "/"
         readPolicies(definitions, unnamed: unnamed)
         if let only { policies.removeAll { $0.vhost !== only } }

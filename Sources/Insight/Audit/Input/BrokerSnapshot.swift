@@ -21,6 +21,8 @@ package struct BrokerSnapshot: Sendable {
     var gaps: [String] = []
     /// The policies of a file that could not be matched to its queues and exchanges.
     var leftOut: [(policy: PolicyInfo, cause: String)] = []
+    /// Whether this is a file that does not name its release.
+    var isVersionAssumed = false
 
     /// Whether there is no queue and no exchange to audit.
     package var isEmpty: Bool { queues.isEmpty && exchanges.isEmpty }

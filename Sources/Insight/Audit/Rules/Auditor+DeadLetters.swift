@@ -6,23 +6,35 @@ extension Auditor {
     /// The longest cycle of dead-letter queues that is found.
     private static let maxCycleLength = 8
 
-    /// The routes of a queue's dead letters. Without a dead-letter routing key a message keeps its own.
-    func deadLetterRoutes(of queue: QueueFacts) -> [DeadLetterRoute] {
-        guard let exchange = queue.deadLetterExchange else { return [] }
-        return routing.deadLetterRoutes(
-            of: queue.id, exchange: exchange, key: queue.deadLetterKey, limit: Self.maxRouteQueues)
+    /// For each queue, the routes of its dead letters, and the queues that dead-letter into it.
+    var deadLetterGraph: (routes: [QueueID: [DeadLetterRoute]], sources: [QueueID: [QueueFacts]]) {
+        var (routes, sources) = ([QueueID: [DeadLetterRoute]](), [QueueID: [QueueFacts]]())
+        for queue in queues {
+            guard let exchange = queue.deadLetterExchange else { continue }
+            let own = routing.deadLetterRoutes(
+                of: queue.id, exchange: exchange, key: queue.deadLetterKey, limit: Self.maxRouteQueues)
+            routes[queue.id] = own
+            for target in own.flatMap({ $0.queueIDs(in: queue.id.vhost) }) {
+                sources[target, default: []].append(queue)
+            }
+        }
+        return (routes, sources)
+    }
+
+    /// A finding if the queue has a dead-letter exchange, and some of its dead letters reach no queue.
+    func deadEnd(of queue: QueueFacts, routes: [DeadLetterRoute]) -> Finding? {
+        guard let name = queue.deadLetterExchange else { return nil }
+        let exchange = ObjectID(vhost: queue.id.vhost, name: name)
+        guard routing.hasExchange(exchange) else { return missing(exchange, of: queue) }
+        return routes.first { $0.queues == [] }.map { unroutable($0, exchange, of: queue) }
     }
 
     /// `findings` are those of each queue by itself.
     func deadLetters(
         of queue: QueueFacts, routes: [QueueID: [DeadLetterRoute]], findings: [QueueID: [Finding]]
     ) -> [Finding] {
-        guard let name = queue.deadLetterExchange else { return [] }
-        let exchange = ObjectID(vhost: queue.id.vhost, name: name)
-        guard routing.hasExchange(exchange) else { return [missing(exchange, of: queue)] }
-        let own = routes[queue.id] ?? []
-        if let route = own.first(where: { $0.queues == [] }) { return [unroutable(route, exchange, of: queue)] }
-        if let cycle = cycle(from: queue, routes: routes) { return [cycle] }
+        guard let own = routes[queue.id] else { return [] }
+        if let found = deadEnd(of: queue, routes: own) ?? cycle(from: queue, routes: routes) { return [found] }
         let unsafe = own.lazy.compactMap { self.unsafe($0, of: queue, findings: findings) }.first
         return [unsafe, atMostOnce(queue)].compactMap { $0 }
     }

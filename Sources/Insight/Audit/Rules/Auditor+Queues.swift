@@ -57,9 +57,10 @@ extension Auditor {
         routing.bindingsToQueue[queue.id]?.allSatisfy { $0.source == ExchangeInfo.logName } == true
     }
 
-    /// Messages that a queue without a dead-letter exchange drops.
-    func limits(of queue: QueueFacts, holdsDeadLetters: Bool) -> [Finding] {
+    /// Messages that a queue without a dead-letter exchange drops. `sources` are the queues that dead-letter into it.
+    func limits(of queue: QueueFacts, deadLettersFrom sources: [QueueFacts]) -> [Finding] {
         guard queue.deadLetterExchange == nil, !queue.isTemporary, !collectsLog(queue) else { return [] }
+        let holdsDeadLetters = !sources.isEmpty
         var found: [Finding] = []
         if queue.dropsHead {
             let limit = [queue.maxLength?.counting("message"), queue.maxBytes?.counting("byte")].compactMap { $0 }
@@ -90,25 +91,32 @@ extension Auditor {
                         ?? "Add a dead-letter exchange, unless old messages are worthless.",
                     changes: addingDeadLetters(to: queue)))
         }
-        return found + [deliveryLimit(of: queue, holdsDeadLetters: holdsDeadLetters)].compactMap { $0 }
+        return found + [deliveryLimit(of: queue, deadLettersFrom: sources)].compactMap { $0 }
     }
 
-    private func deliveryLimit(of queue: QueueFacts, holdsDeadLetters: Bool) -> Finding? {
+    private func deliveryLimit(of queue: QueueFacts, deadLettersFrom sources: [QueueFacts]) -> Finding? {
         guard let limit = queue.deliveryLimit else { return nil }
         let isDefault = !queue.has("delivery-limit")
         let end =
             "is dropped when its delivery has failed more than \(limit.counting("time"))"
             + (isDefault ? ", RabbitMQ 4's default." : ".")
-        guard holdsDeadLetters else {
+        if sources.isEmpty {
             return finding(
                 .deliveryLimit, .warning, queue, loss: "A message \(end)",
                 remedy: deadLetterConflict(of: queue) ?? "Add a dead-letter exchange.",
                 changes: addingDeadLetters(to: queue))
         }
+        // Since RabbitMQ 4.3, a dead letter keeps its delivery count (findings/dead-letter-arrives-over-limit.sh).
+        let keepsCount = survey.broker.product == .rabbitMQ && survey.broker.isAtLeast(4, 3)
+        let overLimit = sources.first { keepsCount && $0.deliveryLimit ?? -1 >= limit }.map {
+            "A message that has exceeded the delivery limit of \($0.name) is already over this queue's limit of \(limit). "
+                + "It is dropped as soon as a client puts it back, even one that only browses."
+        }
         // The chain of dead-letter queues must end somewhere.
         let canLift = survey.broker.product == .warren || survey.broker.isRabbitMQ4
         return finding(
-            .deliveryLimit, isDefault ? .note : .warning, queue, loss: "A dead letter \(end)",
+            .deliveryLimit, isDefault && overLimit == nil ? .note : .warning, queue,
+            loss: overLimit ?? "A dead letter \(end)",
             remedy: canLift ? "Set its delivery limit to -1 (unlimited)." : "Remove its delivery limit.",
             changes: canLift && !queue.declares("delivery-limit") ? setting(["delivery-limit": -1], of: queue) : [])
     }

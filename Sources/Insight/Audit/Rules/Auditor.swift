@@ -53,17 +53,12 @@ struct Auditor {
 
     /// All findings, in no special order.
     var findings: [Finding] {
-        let routes = Dictionary(queues.map { ($0.id, deadLetterRoutes(of: $0)) }) { $1 }
-        let targets = Set(routes.flatMap { id, routes in routes.flatMap { $0.queueIDs(in: id.vhost) } })
-        let own = Dictionary(
-            queues.map { queue in
-                (
-                    queue.id,
-                    lifetime(of: queue) + limits(of: queue, holdsDeadLetters: targets.contains(queue.id))
-                        + replicas(of: queue)
-                )
-            }
-        ) { $1 }
+        let (routes, sources) = deadLetterGraph
+        var own: [QueueID: [Finding]] = [:]
+        for queue in queues {
+            own[queue.id] =
+                lifetime(of: queue) + limits(of: queue, deadLettersFrom: sources[queue.id] ?? []) + replicas(of: queue)
+        }
         var all = publishers + exchanges + leaders
         for queue in queues {
             all += own[queue.id] ?? []

@@ -44,11 +44,14 @@ package struct UpgradeChecklist: Sendable {
     package private(set) var unseen: [String] = []
     /// Whether the broker is a Warren, which is replaced and not upgraded.
     let isMove: Bool
+    /// False for a definitions file.
+    private let isLive: Bool
 
     /// - Throws: ``EndpointError/notBegun(_:reason:)`` if no supported path leads to the goal.
     package init(_ snapshot: UpgradeSnapshot, goal: Release) throws(EndpointError) {
         let survey = snapshot.survey
         (source, from, gaps, isMove) = (survey.source, snapshot.release, survey.gaps, survey.broker.product == .warren)
+        isLive = survey.isLive
         product = isMove ? survey.broker.productTitle : "RabbitMQ " + snapshot.versions.joined(separator: " and ")
         steps = isMove ? [goal] : from.steps(to: goal)
         guard goal == from || goal > from && steps.last == goal else {
@@ -61,7 +64,8 @@ package struct UpgradeChecklist: Sendable {
         let passed = Release.table.filter { from < $0.release && $0.release <= steps.first ?? from }
         let finder = UpgradeFinder(
             snapshot, rules: Set(passed.flatMap(\.rules)), flags: Set(passed.flatMap(\.flags)), goal: goal)
-        items = UpgradeRule.allCases.flatMap { finder.items(of: $0).sorted { $0.id < $1.id } }
+        let rules: [UpgradeRule] = steps.isEmpty ? [.stableFlag] : UpgradeRule.allCases
+        items = rules.flatMap { finder.items(of: $0).sorted { $0.id < $1.id } }
 
         guard let next = steps.first else { return }
         unseen =
@@ -80,7 +84,11 @@ package struct UpgradeChecklist: Sendable {
             return
                 "Warren cannot be upgraded to RabbitMQ in place. These changes prepare its definitions and clients for a move."
         }
-        if steps.isEmpty { return "The cluster runs \(from), so only its feature flags were checked." }
+        if steps.isEmpty {
+            return isLive
+                ? "The cluster runs \(from), so only its feature flags were checked."
+                : "The file is from \(from), so there is no upgrade to check."
+        }
         guard steps.count > 1 else { return nil }
         return
             "This upgrade takes \(steps.count) steps: \(([from] + steps).map(\.description).joined(separator: " → ")). "

@@ -40,7 +40,10 @@ struct UpgradeFinder {
         case .requiredFlag, .stableFlag: return flags.filter { $0.rule == rule }
         case .globalQoS: return globalQoS
         case .mirroringPolicy, .mirroringKeys:
-            return rules.contains(.mirroringPolicy) ? mirroringPolicies.filter { $0.rule == rule } : []
+            let isAlone = auditor.nodes.count == 1 && survey.broker.product == .rabbitMQ
+            return rules.contains(.mirroringPolicy) && isAlone == (rule == .mirroringKeys)
+                ? mirroringPolicies(as: rule) : []
+        case .unfinishedConversion: return unfinishedConversions
         case _ where !rules.contains(rule): return []
         case .experimentalKhepri:
             return snapshot.flags.filter { $0.name == "khepri_db" && $0.state == "enabled" }.map {
@@ -74,13 +77,13 @@ struct UpgradeFinder {
             }
         case .transientQueue: return queues(rule) { $0.durable == false && $0.exclusive != true }
         case .mirroredQueue:
-            return mirrored.map { queue in
+            let unfinished = Set(unfinishedConversions.map(\.id))
+            return mirrored.filter { !unfinished.contains($0.id) }.map { queue in
                 var item = item(rule, queue.info)
                 item.detail = obstacle(to: queue).map { "it cannot be converted: \($0)" } ?? ""
                 item.fix = item.detail.isEmpty && survey.isLive ? .convert : nil
                 return item
             }
-
         case .deliveryLimit: return deliveryLimits
         case .ramNode: return nodes.filter { $0.type == "ram" }.map { item(rule, .node, $0.name) }
         }
@@ -130,43 +133,77 @@ struct UpgradeFinder {
             }.first
     }
 
-    /// A policy gets its fix only when no queue is left that would lose its mirrors and could be converted.
-    private var mirroringPolicies: [Item] {
-        let waiting = mirrored.filter { obstacle(to: $0) == nil }
-        return survey.policies.filter { $0.definition["ha-mode"] != nil }.map { policy in
-            let count = waiting.count {
-                auditor.policies.matching($0.id, .classicQueue, isOperator: policy.isOperator) == policy
+    /// The queues that have a temporary queue. One that is being converted right now needs no fix.
+    private var unfinishedConversions: [Item] {
+        survey.queues.filter { ConversionNames.isTemporary($0.id) }.map { temporary in
+            let names = ConversionNames(temporary.id)
+            let isRunning = survey.queues.contains { $0.id == names.lock }
+            return Item(
+                rule: .unfinishedConversion, kind: .queue, id: names.queue,
+                detail: isRunning ? "it is being converted now" : "", fix: isRunning || !survey.isLive ? nil : .convert)
+        }
+    }
+
+    /// A policy gets its fix only when no queue is left that would lose its mirrors and could be converted, and when its
+    /// other keys cannot reach the temporary queue of a conversion.
+    private func mirroringPolicies(as rule: UpgradeRule) -> [Item] {
+        var waiting: [PolicyInfo: Int] = [:]
+        for queue in mirrored where obstacle(to: queue) == nil {
+            for isOperator in [false, true] {
+                guard let policy = auditor.policies.matching(queue.id, .classicQueue, isOperator: isOperator) else {
+                    continue
+                }
+                waiting[policy, default: 0] += 1
             }
-            var (item, stripped) = (
-                item(
-                    auditor.nodes.count == 1 && survey.broker.product == .rabbitMQ ? .mirroringKeys : .mirroringPolicy,
-                    policy), policy
-            )
+        }
+        let converting = Dictionary(unfinishedConversions.map { ($0.id.vhost.exact, $0.id.name) }) { first, _ in first }
+        let unreadable = Dictionary((survey.leftOut + auditor.policies.leftOut).map { ($0.policy, $0.cause) }) {
+            first, _ in first
+        }
+        return survey.policies.filter { $0.definition["ha-mode"] != nil }.map { policy in
+            var (item, stripped) = (item(rule, policy), policy)
             stripped.definition = policy.definition.withoutMirroring
-            if count > 0 {
+            if let count = waiting[policy] {
                 item.detail = "first convert its \(count.counting("mirrored queue"))"
-            } else if survey.isLive {
-                item.fix = .replacePolicy(stripped)
+            } else if let queue = converting[policy.vhost.exact] {
+                item.detail = "first finish the conversion of \(queue)"
+            } else if let cause = unreadable[policy] {
+                item.detail = "Warren cannot tell which queues it mirrors: \(cause)"
+            } else {
+                item.detail = limitToClassicQueues(of: stripped) ?? ""
+                item.fix = survey.isLive ? .replacePolicy(stripped) : nil
             }
             return item
         }
     }
 
+    /// Why the rest of a policy will not apply to quorum queues, although it has lost its mirroring keys.
+    private func limitToClassicQueues(of policy: PolicyInfo) -> String? {
+        let reasons =
+            (policy.targets(.quorum) ? [] : ["apply-to \(policy.appliesTo)"])
+            + policy.settings(lackedBy: .quorum, in: PolicyTable(survey.broker))
+        guard !policy.definition.isEmpty, !reasons.isEmpty else { return nil }
+        return "it will still not apply to quorum queues, because of \(reasons.joined(separator: ", "))"
+    }
+
     private var deliveryLimits: [Item] {
-        let targets = Set(
-            auditor.queues.flatMap { queue in
-                auditor.deadLetterRoutes(of: queue).flatMap { $0.queueIDs(in: queue.id.vhost) }
-            })
+        let (routes, sources) = auditor.deadLetterGraph
         return auditor.queues.filter { $0.kind == .quorum && !$0.has("delivery-limit") }.map { queue in
             var item = Item(rule: .deliveryLimit, kind: .queue, id: queue.id)
+            let changes: [Change]
             if let exchange = queue.deadLetterExchange {
-                item.detail = "dead-letters to \(exchange.isEmpty ? "the default exchange" : exchange)"
-                return item
+                let deadEnd = auditor.deadEnd(of: queue, routes: routes[queue.id] ?? [])
+                item.detail =
+                    "dead-letters to \(exchange.isEmpty ? "the default exchange" : exchange)"
+                    + (deadEnd == nil ? "" : ", but no queue would get such messages")
+                changes = deadEnd?.changes ?? []
+            } else {
+                item.detail =
+                    auditor.deadLetterConflict(of: queue)
+                    ?? "has no dead-letter exchange, so such messages will be dropped"
+                // The chain of dead-letter queues must end somewhere.
+                changes = sources[queue.id] == nil ? auditor.offered(auditor.addingDeadLetters(to: queue)) : []
             }
-            item.detail =
-                auditor.deadLetterConflict(of: queue) ?? "has no dead-letter exchange, so such messages will be dropped"
-            // The chain of dead-letter queues must end somewhere.
-            let changes = targets.contains(queue.id) ? [] : auditor.offered(auditor.addingDeadLetters(to: queue))
             item.fix = changes.isEmpty ? nil : .changes(changes)
             return item
         }

@@ -11,6 +11,7 @@ package enum UpgradeRule: String, CaseIterable, Sendable {
     case queueVersion = "queue-version"
     case topicWildcards = "topic-wildcards"
     case transientQueue = "transient-queue"
+    case unfinishedConversion = "unfinished-conversion"
     case mirroredQueue = "mirrored-queue"
     case mirroringPolicy = "mirroring-policy"
     case mirroringKeys = "mirroring-keys"
@@ -33,7 +34,7 @@ package enum UpgradeRule: String, CaseIterable, Sendable {
         case .experimentalKhepri, .oldPatch, .requiredFlag, .transientQueue, .mirroringPolicy: .node
         case .smallFrameMax, .globalQoS, .masterLocator, .queueVersion, .topicWildcards: .client
         case .mirroredQueue, .mirroringKeys, .deliveryLimit, .ramNode: .behaviour
-        case .stableFlag: .risk
+        case .stableFlag, .unfinishedConversion: .risk
         }
     }
 
@@ -94,6 +95,12 @@ package enum UpgradeRule: String, CaseIterable, Sendable {
                     + "cannot declare them. Debian's package is patched to permit them.",
                 "Declare the queue as durable or exclusive. Or set deprecated_features.permit.transient_nonexcl_queues = true on "
                     + "all nodes before the upgrade.", notes + "v4.3.0"
+            )
+        case .unfinishedConversion:
+            (
+                "The conversion of this queue has not finished. Its messages may be in a temporary queue, where a changed policy "
+                    + "could drop them.",
+                "Convert the queue again, which finishes the conversion or rolls it back.", docs + "migrate-mcq-to-qq"
             )
         case .mirroredQueue:
             (

@@ -19,6 +19,11 @@ package struct UpgradeSnapshot: Sendable {
                 $1.split(separator: ".").map { Int($0) ?? 0 })
         }
         if let reason = broker.obstacleToUpgradeChecklist { throw .notBegun("the checklist", reason: reason) }
+        if survey.isVersionAssumed {
+            throw .notBegun(
+                "the checklist",
+                reason: #"the file does not name its release; add a field such as "rabbit_version": "3.13.7""#)
+        }
         guard let release = broker.product == .warren ? .ofWarren : Release(versions[0]) else {
             throw .notBegun("the checklist", reason: "the broker does not report its version")
         }

@@ -78,7 +78,7 @@ package struct UpgradePanel: ListPanel {
         .name("OBJECT", 26, "the flag, client, queue or policy to deal with", \.title).keptWhole,
         .count("STEP", 5, 0, "the order in which to fix things", \.place).written { $0.step.map(String.init) ?? "" },
         .text("IF IGNORED", 26, 0, "what happens in the upgrade", \.impact).styled(\.role),
-        .text("RULE", 20, 2, "the kind of problem") { $0.item?.rule.rawValue ?? "" }.field(
+        .text("RULE", 21, 2, "the kind of problem") { $0.item?.rule.rawValue ?? "" }.field(
             "rule", "the rule that found it"),
         .text("FIX", 3, 0, "yes: the console can make the change now") { $0.item?.fix == nil ? "" : "yes" }.styled(
             .key),
