@@ -176,6 +176,15 @@ def test_the_new_queue_gets_its_policy_even_if_someone_else_has_deleted_the_clas
 
 
 @LONG
+def test_a_policy_that_was_cleared_while_the_messages_came_back_stays_cleared(shop):
+    sent = shop.fill("jobs", 10)
+    assert shop.killed(["jobs"], changes=2, counting="/e/warren.convert.jobs/q/jobs").returncode == -signal.SIGKILL
+    shop.api("DELETE", "policies", "/quorum.jobs")
+    assert shop.convert("jobs").returncode == 0 and shop.take("jobs") == sent
+    assert [policy["name"] for policy in shop.api("GET", "policies")] == ["ha"]
+
+
+@LONG
 def test_a_message_that_cannot_be_moved_rolls_the_conversion_back(shop):
     sent, bindings = shop.fill("jobs", 200), shop.bindings()
     shop.place.broker.api("PUT", "users/other", {"password": "secret", "tags": ""})

@@ -200,14 +200,15 @@ package struct Conversion {
         let redeclared = "a client has declared it again as a classic queue"
         let found = try await find(queue)
         if let found {
+            let isOnWayBack = try await endpoint.bindings(.fromExchange(temporary)).contains {
+                $0.destination === queue.name
+            }
             if found.type == .quorum {
-                try await addPolicy()
+                // On the way back, a missing policy was cleared on purpose, perhaps because the queue was full.
+                if !isOnWayBack { try await addPolicy() }
                 return nil
             }
-            if try await endpoint.bindings(.fromExchange(temporary)).contains(where: { $0.destination === queue.name })
-            {
-                return "an earlier run had begun to roll back"
-            }
+            if isOnWayBack { return "an earlier run had begun to roll back" }
             if found.arguments != plan.record.arguments || (found.durable != false) != plan.record.durable {
                 return redeclared
             }
