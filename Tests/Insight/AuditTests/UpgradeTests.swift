@@ -72,20 +72,24 @@ struct UpgradeTests {
 
     @Test("an unfinished conversion comes first, and no policy of its vhost may lose ha-mode until it is over")
     func unfinishedConversion() throws {
-        func list(_ more: String) throws -> UpgradeChecklist {
+        func list(_ more: String, on nodes: [String]? = nil) throws -> UpgradeChecklist {
             let temporary =
                 #"{"vhost":"/","name":"warren.convert.jobs","type":"quorum","arguments":{"x-delivery-limit":9}}"#
             let policies = ["/", "other"].map {
                 PolicyInfo(vhost: $0, name: "ha", pattern: ".*", definition: ["ha-mode": "all", "message-ttl": 5])
             }
-            return try checklist(survey(cluster, queues: "[\(temporary)\(more)]", policies: policies), to: "4.2")
+            return try checklist(
+                survey(nodes ?? cluster, queues: "[\(temporary)\(more)]", policies: policies), to: "4.2")
         }
         let policies = ["mirroring-policy ha", "mirroring-policy ha (fix)"]
         #expect(try list("").found == ["unfinished-conversion jobs (fix)"] + policies)
-        #expect(try list("").items[1].detail == "first finish the conversion of jobs")
+        for nodes in [cluster, ["3.13.7"]] {
+            #expect(try list("", on: nodes).items[1].advice == "First finish the conversion of jobs")
+        }
         #expect(try list(#",{"vhost":"/","name":"jobs","policy":"ha"}"#).found == list("").found)
         let lock = #",{"vhost":"/","name":"warren.converting.jobs","exclusive":true}"#
         #expect(try list(lock).found == ["unfinished-conversion jobs"] + policies)
+        #expect(try list(lock).items[0].advice == "It is being converted now")
     }
 
     @Test("a policy that will still not apply to quorum queues says why, and one with an unreadable pattern has no key")
@@ -116,7 +120,11 @@ struct UpgradeTests {
         broker.bindings = [BindingInfo(vhost: "/", source: "bound", destination: "dead", routingKey: "")]
         let list = try checklist(broker, to: "4.2")
         #expect(list.found == ["delivery-limit bound", "delivery-limit missing (fix)", "delivery-limit unbound (fix)"])
-        #expect(list.items.map { $0.detail.hasSuffix("but no queue would get such messages") } == [false, true, true])
+        #expect(
+            list.items.map(\.detail) == [
+                "dead-letters to bound", "Rejected messages are dropped: the exchange missing does not exist.",
+                "Rejected messages are dropped: unbound has no binding to a queue.",
+            ])
     }
 
     @Test("a file is checked only if it names its release")

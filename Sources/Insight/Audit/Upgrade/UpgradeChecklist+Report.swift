@@ -47,6 +47,12 @@ extension UpgradeChecklist.Item {
         return detail.isEmpty ? title : "\(title): \(detail)"
     }
 
+    /// What to do next. That is the rule's remedy, unless its fix is held back because it is not safe yet.
+    package var advice: String {
+        let isHeldBack = [.mirroringPolicy, .mirroringKeys, .unfinishedConversion].contains(rule) && fix == nil
+        return isHeldBack && !detail.isEmpty ? detail.capitalizedFirst : rule.words.remedy
+    }
+
     /// The fix as a shell command; nil if it has none, or takes several requests.
     func command(at address: String) -> String? {
         let words: [String]

@@ -193,9 +193,7 @@ struct UpgradeFinder {
             let changes: [Change]
             if let exchange = queue.deadLetterExchange {
                 let deadEnd = auditor.deadEnd(of: queue, routes: routes[queue.id] ?? [])
-                item.detail =
-                    "dead-letters to \(exchange.isEmpty ? "the default exchange" : exchange)"
-                    + (deadEnd == nil ? "" : ", but no queue would get such messages")
+                item.detail = deadEnd?.loss ?? "dead-letters to \(exchange.isEmpty ? "the default exchange" : exchange)"
                 changes = deadEnd?.changes ?? []
             } else {
                 item.detail =

@@ -5,13 +5,13 @@ package enum UpgradeRule: String, CaseIterable, Sendable {
     case oldPatch = "old-patch"
     case requiredFlag = "required-flag"
     case stableFlag = "stable-flag"
+    case unfinishedConversion = "unfinished-conversion"
     case smallFrameMax = "small-frame-max"
     case globalQoS = "global-qos"
     case masterLocator = "queue-master-locator"
     case queueVersion = "queue-version"
     case topicWildcards = "topic-wildcards"
     case transientQueue = "transient-queue"
-    case unfinishedConversion = "unfinished-conversion"
     case mirroredQueue = "mirrored-queue"
     case mirroringPolicy = "mirroring-policy"
     case mirroringKeys = "mirroring-keys"
@@ -24,6 +24,7 @@ package enum UpgradeRule: String, CaseIterable, Sendable {
         case client = "a client will break"
         case behaviour = "behaviour changes silently"
         case risk = "the upgrade may fail"
+        case loss = "messages may be lost"
 
         /// For `--fail-on`, and for colours.
         package var severity: Severity { self == .node ? .critical : self == .behaviour ? .note : .warning }
@@ -34,7 +35,8 @@ package enum UpgradeRule: String, CaseIterable, Sendable {
         case .experimentalKhepri, .oldPatch, .requiredFlag, .transientQueue, .mirroringPolicy: .node
         case .smallFrameMax, .globalQoS, .masterLocator, .queueVersion, .topicWildcards: .client
         case .mirroredQueue, .mirroringKeys, .deliveryLimit, .ramNode: .behaviour
-        case .stableFlag, .unfinishedConversion: .risk
+        case .stableFlag: .risk
+        case .unfinishedConversion: .loss
         }
     }
 
@@ -112,12 +114,14 @@ package enum UpgradeRule: String, CaseIterable, Sendable {
             (
                 "A RabbitMQ 4 node does not join its cluster while any policy has ha-mode, even one that matches no queue. An "
                     + "import of such a policy fails.",
-                "Remove the mirroring keys. The policy's other keys then apply to quorum queues too.", notes + "v4.0.1"
+                "Remove the mirroring keys. The policy's other keys may then apply to quorum queues too.",
+                notes + "v4.0.1"
             )
         case .mirroringKeys:
             (
                 "A single RabbitMQ 4 node starts with a policy that has ha-mode, but no other node can join it, and an import of the policy fails.",
-                "Remove the mirroring keys. The policy's other keys then apply to quorum queues too.", notes + "v4.0.1"
+                "Remove the mirroring keys. The policy's other keys may then apply to quorum queues too.",
+                notes + "v4.0.1"
             )
         case .deliveryLimit:
             (

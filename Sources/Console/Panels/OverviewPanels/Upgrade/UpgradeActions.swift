@@ -25,10 +25,7 @@ extension Precondition {
         guard let row = state.upgradeRow(state.list.target) else { return nil }
         switch row.item?.fix {
         case nil:
-            return "the console cannot fix this"
-                + (row.item.map {
-                    ". \($0.rule == .mirroringPolicy ? $0.detail.capitalizedFirst : $0.rule.words.remedy)"
-                } ?? "")
+            return "the console cannot fix this" + (row.item.map { ". \($0.advice)" } ?? "")
         case .enableFlag: return Precondition.tag(.administrator).refusal(state)
         case .convert: return nil
         case .replacePolicy(let policy):
