@@ -172,6 +172,13 @@ private let losses: [Situation] = [
     ) {
         $0.consumed("quotes", ["x-message-ttl": 60_000], ready: 1_200, unacked: 10, acked: $1 * 8, unread: $1 * 12)
     },
+    // A TTL holds the backlog at the publish rate times that time, so it drifts with the rate.
+    Situation("the backlog drifts upwards while most messages expire", "critical messages-expire codes") {
+        $0.consumed("codes", ["x-message-ttl": 30_000], ready: 80 + $1 / 15, unacked: 1, acked: $1, unread: $1 * 2)
+    },
+    Situation("the backlog grows while a few messages expire", "warning slow-consumers codes") {
+        $0.consumed("codes", ready: 80 + $1 * 20, unacked: 1, acked: $1, unread: $1)
+    },
     Situation(
         "a delay queue's key names no queue", "critical messages-expire wait",
         saying: "the dead-letter queue gone does not exist"

@@ -35,6 +35,10 @@ struct SlowConsumers: Rule {
                 facts.isOpen(kind, queue.object)
                 && (ready.change(over: facts.windows[2]) > 0 || queue.reachedLimit != nil)
             guard let window = window ?? (lasts ? facts.windows[2] : nil) else { return nil }
+            // A backlog that is held level by expiry drifts with the publish rate. `MessagesExpire` reports that loss.
+            if queue.reachedLimit == nil, let expiring = queue.unreadRate, expiring > ready.rate(over: window) {
+                return nil
+            }
             let out =
                 queue.isCounted ? queue.history.map(\.firstDeliveries).rate(over: window) : queue.linkRate(over: window)
             // Consumers that do nothing at all are another problem.
