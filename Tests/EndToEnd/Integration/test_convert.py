@@ -176,6 +176,18 @@ def test_the_new_queue_gets_its_policy_even_if_someone_else_has_deleted_the_clas
 
 
 @LONG
+def test_a_resumed_conversion_puts_no_limit_on_a_quorum_queue_that_a_client_has_filled_beyond_it(shop):
+    shop.policy("ha", "^jobs", {**MIRRORS, "max-length": 20})
+    shop.fill("jobs", 0)
+    assert shop.killed(["jobs"], changes=1, counting="PUT /api/queues/").returncode == -signal.SIGKILL
+    shop.channel.queue_delete("jobs")
+    sent = shop.fill("jobs", 50, **{"x-queue-type": "quorum"})
+    result = shop.convert("jobs")
+    assert result.returncode == 1 and "max-length=20" in result.stderr and "50 messages would not fit" in result.stdout, result
+    assert shop.take("jobs") == sent and shop.convert("jobs").returncode == 0
+
+
+@LONG
 def test_a_policy_that_was_cleared_while_the_messages_came_back_stays_cleared(shop):
     sent = shop.fill("jobs", 10)
     assert shop.killed(["jobs"], changes=2, counting="/e/warren.convert.jobs/q/jobs").returncode == -signal.SIGKILL

@@ -205,7 +205,10 @@ package struct Conversion {
             }
             if found.type == .quorum {
                 // On the way back, a missing policy was cleared on purpose, perhaps because the queue was full.
-                if !isOnWayBack { try await addPolicy() }
+                if isOnWayBack { return nil }
+                // A client may have declared this queue and filled it. A new length limit would drop the excess.
+                try await requireRoom(for: try await lock.count(queue.name).ready)
+                try await addPolicy()
                 return nil
             }
             if isOnWayBack { return "an earlier run had begun to roll back" }

@@ -31,7 +31,7 @@ package struct ConversionPlan: Sendable {
     package private(set) var warnings: [String] = []
     private(set) var record = Record(durable: true, arguments: [:])
     private(set) var temporary = QueueSettings()
-    /// The limits of the new queue; nil if it has none.
+    /// The limits that the conversion will put on the messages in the queue; nil if it adds none.
     private(set) var capacity: QueueBehaviour.Capacity?
 
     /// All sentences, the most important first.
@@ -84,6 +84,15 @@ package struct ConversionPlan: Sendable {
             (self.record, stage) = (record, .interrupted)
             details = ["Finishes the interrupted conversion of \(name), or rolls it back if it cannot be finished."]
             warnings = [ConversionResult.duplicates.capitalizedFirst + ".", declarationAdvice]
+            if let policy = record.policy, !policies.contains(where: { !$0.isOperator && $0.id == policy.id }) {
+                details.append(
+                    "It gets the policy \(policy.name), unless you have cleared that: \(listed(policy.definition)).")
+                if var queue = topology.behaviour(of: name.exact)?.queue, queue.type == .quorum {
+                    queue.effectivePolicyDefinition =
+                        PolicyIndex(policies + [policy], on: broker).choice(for: queue).definition
+                    capacity = QueueBehaviour(queue, on: broker).capacity
+                }
+            }
             return
         }
         guard let queue = topology.behaviour(of: name.exact)?.queue else {
