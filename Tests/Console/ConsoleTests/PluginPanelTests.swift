@@ -71,7 +71,7 @@ private func lavinMQForms() throws {
     #expect(state.flowingText.contains("good running – – 25") && !state.list.rows[0].isProblem)
     #expect(state.refusal(of: .restartShovel)?.hasPrefix("LavinMQ cannot restart it on request") == true)
     _ = state.show(.federationLinks)
-    #expect(state.flowingText.contains("queue mail from up: no messages arrive from upstream up: refused."))
+    #expect(state.flowingText.lowercased().ranges(of: "no messages arrive from upstream up: refused.").count == 1)
 }
 
 @Test("a federation link with an error is a problem, and its detail opens the federated exchange")
@@ -97,6 +97,7 @@ private func upgradeChecklist() throws {
     #expect(!state.flowingText.contains("khepri_db"))
     _ = state.press(["/"] + "ha-billing".map(Key.character) + [.enter, "f"])
     #expect(state.dialog == nil && state.status?.text.contains("First convert its 1 mirrored queue") == true)
+    #expect(state.flowingText.contains("WHAT TO DO") && !state.flowingText.contains("Remove the mirroring keys"))
 }
 
 @Test(

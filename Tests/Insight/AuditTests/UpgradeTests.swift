@@ -84,12 +84,13 @@ struct UpgradeTests {
         let policies = ["mirroring-policy ha", "mirroring-policy ha (fix)"]
         #expect(try list("").found == ["unfinished-conversion jobs (fix)"] + policies)
         for nodes in [cluster, ["3.13.7"]] {
-            #expect(try list("", on: nodes).items[1].advice == "First finish the conversion of jobs")
+            let (held, remedy) = (try list("", on: nodes), "First finish the conversion of jobs.")
+            #expect(held.items[1].remedy == remedy && held.text.contains { $0.hasSuffix(remedy) })
         }
         #expect(try list(#",{"vhost":"/","name":"jobs","policy":"ha"}"#).found == list("").found)
         let lock = #",{"vhost":"/","name":"warren.converting.jobs","exclusive":true}"#
         #expect(try list(lock).found == ["unfinished-conversion jobs"] + policies)
-        #expect(try list(lock).items[0].advice == "It is being converted now")
+        #expect(try list(lock).items[0].remedy == "Wait until its conversion has finished.")
     }
 
     @Test("a policy that will still not apply to quorum queues says why, and one with an unreadable pattern has no key")
@@ -121,9 +122,10 @@ struct UpgradeTests {
         let list = try checklist(broker, to: "4.2")
         #expect(list.found == ["delivery-limit bound", "delivery-limit missing (fix)", "delivery-limit unbound (fix)"])
         #expect(
-            list.items.map(\.detail) == [
-                "dead-letters to bound", "Rejected messages are dropped: the exchange missing does not exist.",
-                "Rejected messages are dropped: unbound has no binding to a queue.",
+            list.items.map(\.remedy) == [
+                "If 20 attempts are too few, set a higher delivery-limit.",
+                "Rejected messages are dropped: the exchange missing does not exist. Declare the exchange and bind a queue to it.",
+                "Rejected messages are dropped: unbound has no binding to a queue. Bind a queue to unbound.",
             ])
     }
 
@@ -201,6 +203,6 @@ struct UpgradeTests {
         let conflict =
             "The policy dlx sets a dead-letter exchange, but only one policy applies to a queue, and ttl wins."
         #expect(AuditReport(broker).findings.first { $0.rule == .messageExpiry }?.remedy.hasPrefix(conflict) == true)
-        #expect(try checklist(broker, to: "4.2").items.first?.detail.hasPrefix(conflict) == true)
+        #expect(try checklist(broker, to: "4.2").items.first?.remedy.hasPrefix(conflict) == true)
     }
 }

@@ -37,12 +37,13 @@ package struct Preview {
         }
         let shown = detail?.wrapped(to: width - 4) ?? ObjectDetail()
         var sentence = words?.lines(width: width - 4, limit: min(4, rest.rows - 2)) ?? []
-        if rest.rows > Self.sentenceRows + 2, let words, detail?.begins(with: words.text) == true { sentence = [] }
+        // Charts may take the lower half of the area.
+        var charts = charts.filter(\.hasValues)
+        if let words, shown.says(words.text, within: (charts.isEmpty ? rest.rows : rest.rows / 2) - 2) { sentence = [] }
 
         let detailRows = shown.columns(width: width - 4, maxRows: rest.rows).map(\.count).max() ?? 0
         let gap = sentence.isEmpty || detailRows == 0 ? 0 : 1
         let needed = 2 + sentence.count + gap + detailRows
-        var charts = charts.filter(\.hasValues)
         if state.isTall, rest.rows - max(minRows, needed) > (charts.isEmpty ? 0 : TimeChart.maxRows) {
             rest = RelatedObjects.fill(rest, under: max(minRows, 3, needed), state, &canvas) {
                 state.relatedObjects(of: ref).with(charts)
@@ -83,11 +84,12 @@ package struct Preview {
 }
 
 extension ObjectDetail {
-    /// Whether the first lines say what a sentence says, so that a preview would say it twice.
-    fileprivate func begins(with sentence: String) -> Bool {
-        let texts = lines.prefix(4).compactMap { if case .row(let text, _, _) = $0 { text } else { nil } }
-        // A sentence begins with the name of its object, which the box has as its title.
-        let claim = sentence.split(separator: ": ", maxSplits: 1).last ?? ""
-        return !claim.isEmpty && texts.joined(separator: " ").lowercased().contains(claim.lowercased())
+    /// Whether the first lines contain every sentence of a row's description, so that a preview would say it twice.
+    fileprivate func says(_ description: String, within rows: Int) -> Bool {
+        let text = lines.prefix(max(0, rows)).compactMap { if case .row(let text, _, _) = $0 { text } else { nil } }
+            .joined(separator: " ").lowercased()
+        // A description begins with the name of its object, which the box has as its title.
+        let claim = description.lowercased().split(separator: ": ", maxSplits: 1).last ?? ""
+        return !claim.isEmpty && claim.split(separator: ". ").allSatisfy { text.contains($0) }
     }
 }

@@ -16,7 +16,7 @@ extension UpgradeChecklist {
             for item in items where item.rule == rule {
                 lines.append("   - \(item.words)")
                 if item.kind != .connection { lines += item.clients.map { "       consumed by \($0.words)" } }
-                if let command = item.command(at: source) { lines.append("       \(command)") }
+                lines += [item.ownRemedy, item.command(at: source)].compactMap { $0.map { "       " + $0 } }
             }
             lines.append("   See \(words.source)")
         }
@@ -45,12 +45,6 @@ extension UpgradeChecklist.Item {
             kind == .connection
             ? clients[0].words : "\(kind.rawValue) \(id.name)" + (id.vhost.isEmpty ? "" : " in vhost \(id.vhost)")
         return detail.isEmpty ? title : "\(title): \(detail)"
-    }
-
-    /// What to do next. That is the rule's remedy, unless its fix is held back because it is not safe yet.
-    package var advice: String {
-        let isHeldBack = [.mirroringPolicy, .mirroringKeys, .unfinishedConversion].contains(rule) && fix == nil
-        return isHeldBack && !detail.isEmpty ? detail.capitalizedFirst : rule.words.remedy
     }
 
     /// The fix as a shell command; nil if it has none, or takes several requests.
@@ -94,7 +88,7 @@ extension UpgradeChecklist.Item {
         return [
             "rule": .string(rule.rawValue), "impact": .string(rule.impact.rawValue), "kind": .string(kind.rawValue),
             "vhost": .string(id.vhost), "name": .string(id.name), "detail": .string(detail), "clients": .array(clients),
-            "effect": .string(rule.words.effect), "remedy": .string(rule.words.remedy),
+            "effect": .string(rule.words.effect), "remedy": .string(remedy),
             "source": .string(rule.words.source),
             "command": text(command(at: address)),
         ]

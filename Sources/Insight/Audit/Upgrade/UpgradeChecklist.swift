@@ -13,12 +13,17 @@ package struct UpgradeChecklist: Sendable {
         package let kind: Kind
         /// Flags, nodes and connections have no vhost.
         package let id: ObjectID
-        /// What is particular to this object; may be empty.
+        /// What is particular to this object, as a clause without a full stop; may be empty.
         package var detail = ""
         /// The clients that must change.
         package var clients: [ClientIdentity] = []
         /// Nil if Warren cannot fix it safely, or not yet.
         package var fix: Fix?
+        /// Replaces the rule's remedy where that would be wrong for this object, or not safe yet.
+        var ownRemedy: String?
+
+        /// What to do next, in whole sentences.
+        package var remedy: String { ownRemedy ?? rule.words.remedy }
     }
 
     /// A change that Warren can make.

@@ -80,8 +80,13 @@ struct UpgradeFinder {
             let unfinished = Set(unfinishedConversions.map(\.id))
             return mirrored.filter { !unfinished.contains($0.id) }.map { queue in
                 var item = item(rule, queue.info)
-                item.detail = obstacle(to: queue).map { "it cannot be converted: \($0)" } ?? ""
-                item.fix = item.detail.isEmpty && survey.isLive ? .convert : nil
+                if let obstacle = obstacle(to: queue) {
+                    item.detail = "it cannot be converted: \(obstacle)"
+                    item.ownRemedy =
+                        "If its messages must survive the loss of a node, move its clients to a new quorum queue."
+                } else if survey.isLive {
+                    item.fix = .convert
+                }
                 return item
             }
         case .deliveryLimit: return deliveryLimits
@@ -137,10 +142,14 @@ struct UpgradeFinder {
     private var unfinishedConversions: [Item] {
         survey.queues.filter { ConversionNames.isTemporary($0.id) }.map { temporary in
             let names = ConversionNames(temporary.id)
-            let isRunning = survey.queues.contains { $0.id == names.lock }
-            return Item(
-                rule: .unfinishedConversion, kind: .queue, id: names.queue,
-                detail: isRunning ? "it is being converted now" : "", fix: isRunning || !survey.isLive ? nil : .convert)
+            var item = Item(rule: .unfinishedConversion, kind: .queue, id: names.queue)
+            if survey.queues.contains(where: { $0.id == names.lock }) {
+                item.detail = "it is being converted now"
+                item.ownRemedy = "Wait until its conversion has finished."
+            } else if survey.isLive {
+                item.fix = .convert
+            }
+            return item
         }
     }
 
@@ -164,11 +173,14 @@ struct UpgradeFinder {
             var (item, stripped) = (item(rule, policy), policy)
             stripped.definition = policy.definition.withoutMirroring
             if let count = waiting[policy] {
-                item.detail = "first convert its \(count.counting("mirrored queue"))"
+                item.detail = "it still mirrors \(count.counting("queue"))"
+                item.ownRemedy = "First convert its \(count.counting("mirrored queue"))."
             } else if let queue = converting[policy.vhost.exact] {
-                item.detail = "first finish the conversion of \(queue)"
+                item.detail = "a conversion in its vhost is unfinished"
+                item.ownRemedy = "First finish the conversion of \(queue)."
             } else if let cause = unreadable[policy] {
                 item.detail = "Warren cannot tell which queues it mirrors: \(cause)"
+                item.ownRemedy = "Find and convert its queues before you remove the mirroring keys."
             } else {
                 item.detail = limitToClassicQueues(of: stripped) ?? ""
                 item.fix = survey.isLive ? .replacePolicy(stripped) : nil
@@ -193,12 +205,16 @@ struct UpgradeFinder {
             let changes: [Change]
             if let exchange = queue.deadLetterExchange {
                 let deadEnd = auditor.deadEnd(of: queue, routes: routes[queue.id] ?? [])
-                item.detail = deadEnd?.loss ?? "dead-letters to \(exchange.isEmpty ? "the default exchange" : exchange)"
+                item.detail =
+                    "dead-letters to \(exchange.isEmpty ? "the default exchange" : exchange)"
+                    + (deadEnd == nil ? "" : ", but such messages reach no queue")
+                item.ownRemedy =
+                    deadEnd.map { "\($0.loss) \($0.remedy)" }
+                    ?? "If 20 attempts are too few, set a higher delivery-limit."
                 changes = deadEnd?.changes ?? []
             } else {
-                item.detail =
-                    auditor.deadLetterConflict(of: queue)
-                    ?? "has no dead-letter exchange, so such messages will be dropped"
+                item.detail = "has no dead-letter exchange, so such messages will be dropped"
+                item.ownRemedy = auditor.deadLetterConflict(of: queue)
                 // The chain of dead-letter queues must end somewhere.
                 changes = sources[queue.id] == nil ? auditor.offered(auditor.addingDeadLetters(to: queue)) : []
             }

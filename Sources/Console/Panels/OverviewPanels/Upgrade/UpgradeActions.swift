@@ -25,7 +25,7 @@ extension Precondition {
         guard let row = state.upgradeRow(state.list.target) else { return nil }
         switch row.item?.fix {
         case nil:
-            return "the console cannot fix this" + (row.item.map { ". \($0.advice)" } ?? "")
+            return "the console cannot fix this" + (row.item.map { ". \($0.remedy)" } ?? "")
         case .enableFlag: return Precondition.tag(.administrator).refusal(state)
         case .convert: return nil
         case .replacePolicy(let policy):

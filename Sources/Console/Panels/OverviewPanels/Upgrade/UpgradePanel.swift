@@ -54,7 +54,7 @@ package struct UpgradePanel: ListPanel {
             }
         }
         detail.head("WHAT TO DO")
-        detail.add(paragraph: words.remedy)
+        detail.add(paragraph: item.remedy)
         if item.fix != nil {
             detail.add(paragraph: "\(state.keyName(of: .fixForUpgrade)) makes the change, after a confirmation.", .dim)
         }
@@ -172,7 +172,7 @@ struct UpgradeRow: Sendable, Encodable {
 
     fileprivate var words: String {
         switch content {
-        case .item(let item): "\(item.words.capitalizedFirst). \(item.rule.words.remedy)"
+        case .item(let item): "\(item.words.capitalizedFirst). \(item.remedy)"
         case .remark(_, let text): text
         }
     }
