@@ -112,7 +112,7 @@ struct DefinitionsCommand: ParsableCommand {
         @Flag(help: "Give existing users the source's passwords. Otherwise they keep theirs.") var passwords = false
         @Flag(
             help:
-                "Leave out ha-mode and the other mirroring keys of policies. Their other keys then apply to quorum queues too."
+                "Leave out ha-mode and the other mirroring keys of policies. Their other keys may then apply to quorum queues too."
         ) var stripMirroring = false
 
         var addresses: [String] { from == nil ? words.dropLast() : words }

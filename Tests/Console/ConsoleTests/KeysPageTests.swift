@@ -19,12 +19,14 @@ private enum KeysPage {
 
         <!-- KeysPageTests.swift writes this page: WARREN_UPDATE_GOLDENS=1 swift test --filter goldens -->
 
+        To purge the queue `orders`, press `2`, select it and press `p`, or type `:purge orders`. Both ask for confirmation.
+
         In the console, `?` lists the keys of the open panel, and `/` there searches all keys. `a` lists the actions on the
         selection. A click on a hint in the last line presses its key. `:NAME` runs an action by its name, and many
         actions also take the name of an object: `:purge orders`, `:tail events`. To change keys, write lines such as
         `purge: X` or `delete: [ctrl-x, F8]` to `~/.config/warren/keys.yaml`.
 
-        In a question `y` confirms and `n` cancels. `y` does nothing in the first 300 ms, in a pasted text, or where a name
+        In a confirmation dialog, `y` confirms and `n` cancels. `y` does nothing in the first 300 ms, in pasted text, or where a name
         must be typed. Panels for features that the broker lacks are hidden.
         """
 

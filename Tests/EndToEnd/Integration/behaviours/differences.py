@@ -148,13 +148,13 @@ def looks(bench, mode):
 
 @difference
 def looks_with_ack(bench):
-    """Looks at one message of a quorum queue with `ack_requeue_true`"""
+    """Number of times a message in a quorum queue can be read with `ack_requeue_true`"""
     return looks(bench, "ack_requeue_true")
 
 
 @difference
 def looks_with_reject(bench):
-    """Looks at one message of a quorum queue with `reject_requeue_true`"""
+    """Number of times a message in a quorum queue can be read with `reject_requeue_true`"""
     return looks(bench, "reject_requeue_true")
 
 
@@ -177,7 +177,7 @@ def order(bench, kind):
 
 @difference
 def classic_order(bench):
-    """Order of 1 2 3 4 5 in a classic queue after a look at three and one at one"""
+    """Order of 1 2 3 4 5 in a classic queue after reading three messages and then one"""
     return order(bench, "classic")
 
 

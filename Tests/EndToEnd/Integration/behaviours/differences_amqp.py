@@ -123,7 +123,7 @@ def small_frames(bench):
 
 @difference
 def foreign_header(bench):
-    """The answer to an unknown protocol header names"""
+    """Protocol offered in response to an unknown protocol header"""
     wire = bench.bare_wire()
     wire.send_bytes(b"AMQP\x01\x01\x00\x0a")
     return {b"AMQP\x00\x00\x09\x01": "AMQP 0-9-1", b"AMQP\x03\x01\x00\x00": "AMQP 1.0"}[wire.read_bytes(8)]

@@ -226,7 +226,7 @@ extension Form {
     private static let passwords = Field.flag(.passwords, false)
         .hint("whether existing users get the source's passwords")
     private static let stripMirroring = Field.flag(.stripMirroring, false).hint(
-        "drop ha-* keys; the rest then applies to quorum queues too")
+        "drop ha-* keys; the rest may then apply to quorum queues")
 }
 
 extension Form.Field {
