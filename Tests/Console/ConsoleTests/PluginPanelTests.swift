@@ -100,6 +100,14 @@ private func upgradeChecklist() throws {
     #expect(state.flowingText.contains("WHAT TO DO") && !state.flowingText.contains("Remove the mirroring keys"))
 }
 
+@Test("the box under the checklist describes an item once and in full", arguments: [80, 110])
+private func upgradeItemOnce(columns: Int) throws {
+    var state = try console(.upgrade)
+    _ = state.update(.resize(Size(columns: columns, rows: 30)), at: state.now)
+    _ = state.press(["/"] + "orders".map(Key.character) + [.enter])
+    #expect(state.flowingText.ranges(of: "has no dead-letter exchange, so such messages will be dropped").count == 1)
+}
+
 @Test(
     "the dialog that removes ha-mode says which queues lose their mirrors, and which quorum queues get the rest of the policy"
 )

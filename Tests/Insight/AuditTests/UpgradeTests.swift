@@ -122,8 +122,8 @@ struct UpgradeTests {
         let list = try checklist(broker, to: "4.2")
         #expect(list.found == ["delivery-limit bound", "delivery-limit missing (fix)", "delivery-limit unbound (fix)"])
         #expect(
-            list.items.map(\.remedy) == [
-                "If 20 attempts are too few, set a higher delivery-limit.",
+            list.items.map(\.ownRemedy) == [
+                nil,
                 "Rejected messages are dropped: the exchange missing does not exist. Declare the exchange and bind a queue to it.",
                 "Rejected messages are dropped: unbound has no binding to a queue. Bind a queue to unbound.",
             ])

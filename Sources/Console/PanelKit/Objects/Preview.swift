@@ -37,9 +37,10 @@ package struct Preview {
         }
         let shown = detail?.wrapped(to: width - 4) ?? ObjectDetail()
         var sentence = words?.lines(width: width - 4, limit: min(4, rest.rows - 2)) ?? []
-        // Charts may take the lower half of the area.
         var charts = charts.filter(\.hasValues)
-        if let words, shown.says(words.text, within: (charts.isEmpty ? rest.rows : rest.rows / 2) - 2) { sentence = [] }
+        // Charts may take the lower half of the area.
+        let visible = Size(columns: width - 4, rows: (charts.isEmpty ? rest.rows : rest.rows / 2) - 2)
+        if let words, shown.says(words.text, within: visible) { sentence = [] }
 
         let detailRows = shown.columns(width: width - 4, maxRows: rest.rows).map(\.count).max() ?? 0
         let gap = sentence.isEmpty || detailRows == 0 ? 0 : 1
@@ -84,9 +85,10 @@ package struct Preview {
 }
 
 extension ObjectDetail {
-    /// Whether the first lines contain every sentence of a row's description, so that a preview would say it twice.
-    fileprivate func says(_ description: String, within rows: Int) -> Bool {
-        let text = lines.prefix(max(0, rows)).compactMap { if case .row(let text, _, _) = $0 { text } else { nil } }
+    /// Whether the lines that fit contain every sentence of a row's description, so that a preview would say it twice.
+    fileprivate func says(_ description: String, within size: Size) -> Bool {
+        let text = lines.prefix(max(0, size.rows)).filter { $0.width <= size.columns }
+            .compactMap { if case .row(let text, _, _) = $0 { text } else { nil } }
             .joined(separator: " ").lowercased()
         // A description begins with the name of its object, which the box has as its title.
         let claim = description.lowercased().split(separator: ": ", maxSplits: 1).last ?? ""

@@ -208,9 +208,7 @@ struct UpgradeFinder {
                 item.detail =
                     "dead-letters to \(exchange.isEmpty ? "the default exchange" : exchange)"
                     + (deadEnd == nil ? "" : ", but such messages reach no queue")
-                item.ownRemedy =
-                    deadEnd.map { "\($0.loss) \($0.remedy)" }
-                    ?? "If 20 attempts are too few, set a higher delivery-limit."
+                item.ownRemedy = deadEnd.map { "\($0.loss) \($0.remedy)" }
                 changes = deadEnd?.changes ?? []
             } else {
                 item.detail = "has no dead-letter exchange, so such messages will be dropped"

@@ -126,8 +126,8 @@ package enum UpgradeRule: String, CaseIterable, Sendable {
         case .deliveryLimit:
             (
                 "From 4.0 on, a quorum queue without a delivery limit gets a limit of 20, and then drops or dead-letters the message.",
-                "Give the queue a dead-letter exchange, or a higher delivery-limit. Do not use -1 before the upgrade: RabbitMQ 3 "
-                    + "treats it as 0.", notes + "v4.0.1"
+                "Make sure that the queue has a dead-letter exchange, or set a higher delivery-limit. Do not use -1 before the "
+                    + "upgrade: RabbitMQ 3 treats it as 0.", notes + "v4.0.1"
             )
         case .ramNode:
             (

@@ -53,9 +53,10 @@ package struct EventsPanel: ListPanel, BackgroundPanel {
     package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
         guard let event = event(ref, state) else { return nil }
         var detail = ObjectDetail()
+        (detail.title, detail.needsWholeWidth) = (event.subject, true)
         detail.add(paragraph: event.text, event.level.role)
         detail.add("when", state.clock.dayAndTime(event.time, decimals: 1))
-        detail.add(event.kind.rawValue, event.subject, event.level.role)
+        detail.add("kind", event.kind.rawValue)
         detail.add(state.keyName(of: .open), "shows the console at that moment")
         return detail
     }
