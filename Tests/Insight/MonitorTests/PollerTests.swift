@@ -58,6 +58,26 @@ import WarrenManagementModel
         #expect(actions.fetches.map(\.resource) == [.overview])
     }
 
+    @Test("a broker that is too slow for the visible resources is still read for the diagnosis", arguments: [1, 3, 8])
+    func noStarvation(replySeconds: Int) {
+        let visible: Set<Resource> = [
+            .overview, .nodes, .queues, .list(.exchanges), .list(.channels), .list(.connections),
+        ]
+        var (poller, actions) = connected(Self.embedded, visible: visible)
+        poller.survey = Survey(DiagnosisOptions())
+        var inFlight = actions.fetches
+        var answered: Set<Resource> = []
+        // The two requests in flight end in turn, so there is never a moment without one.
+        for turn in 1...40 where !inFlight.isEmpty {
+            let request = inFlight.removeFirst()
+            answered.insert(request.resource)
+            actions = poller.finish(request.id, .reply, at: .seconds(replySeconds) * turn / 2)
+            inFlight += actions.fetches
+            #expect(inFlight.count <= 2 && inFlight.contains { visible.contains($0.resource) })
+        }
+        #expect(answered == visible.union([.vhosts, .survey]))
+    }
+
     @Test("on the embedded engine the visible is refreshed every second, the rest every five")
     func embeddedPace() {
         var (poller, actions) = connected(Self.embedded)

@@ -8,7 +8,9 @@ import WarrenManagementModel
 /// - One endpoint is used at a time. When that one cannot be reached the next is tried at once, and after a round
 ///   without success each is tried once per retry interval.
 /// - The first request to an endpoint asks for its capabilities; the resources follow.
-/// - At most two requests are in flight, one per resource. A hidden resource is requested only if nothing else is.
+/// - At most two requests are in flight, one per resource. A hidden resource waits until nothing else is.
+/// - A request that has waited too long for its turn goes first. Otherwise the visible resources of a slow broker would
+///   keep the diagnosis from ever being read.
 /// - A reply to a query that has since changed is dropped.
 struct Poller: Sendable {
     /// One query to one endpoint. Requests are compared by their ids.
@@ -69,6 +71,8 @@ struct Poller: Sendable {
         /// Due at once: at the start, after a manual refresh, or because the request changed.
         var isForced = true
         var notBefore: Duration = .zero
+        /// Since when it has been due, and has waited for other requests.
+        var queuedAt: Duration?
     }
 
     let endpointCount: Int
@@ -334,7 +338,11 @@ struct Poller: Sendable {
 
     private mutating func turn(to other: Int) {
         (endpoint, capabilities, errands) = (other, nil, [:])
-        for resource in resources { (self[resource].inFlight, self[resource].keptFrom) = (nil, nil) }
+        for resource in resources {
+            self[resource].inFlight = nil
+            self[resource].keptFrom = nil
+            self[resource].queuedAt = nil
+        }
     }
 
     private mutating func forceAll() {
@@ -345,18 +353,26 @@ struct Poller: Sendable {
 
     /// Starts the requests that are due, up to the limit in flight, and schedules the next wake-up.
     private mutating func dispatch(at now: Duration, hasJustAnswered: Bool = false) -> [Action] {
-        if isResting { return [] }
+        if isResting {
+            for resource in resources { self[resource].queuedAt = nil }
+            return []
+        }
         var actions: [Action] = []
-        for resource in order {
-            // A hidden resource is requested only if nothing else is in flight, so as not to delay a visible one.
-            let limit =
-                isVisible(resource) || resource == .capabilities || isAsking(resource)
-                ? PollingLimits.requestsInFlight : 1
+        let overdue = longestOverdue(at: now)
+        let order = order
+        for resource in order.filter({ $0 == overdue }) + order.filter({ $0 != overdue }) {
             let inFlight = slots.values.count { $0.inFlight != nil }
             let isBusy = hasJustAnswered || inFlight > 0
-            guard inFlight < limit, self[resource].inFlight == nil,
-                let query = query(resource), let due = due(resource, joining: isBusy), due <= now
+            let queuedAt = self[resource].queuedAt.take()
+            guard self[resource].inFlight == nil, let query = query(resource),
+                let due = due(resource, joining: isBusy), due <= now
             else { continue }
+            // A hidden resource is requested only if nothing else is in flight, so as not to delay a visible one.
+            let limit = isUrgent(resource) || resource == overdue ? PollingLimits.requestsInFlight : 1
+            guard inFlight < limit else {
+                self[resource].queuedAt = queuedAt ?? now
+                continue
+            }
             let request = Request(
                 id: nextID, endpoint: endpoint, resource: resource, query: query, keptFrom: self[resource].keptFrom)
             nextID += 1
@@ -367,6 +383,21 @@ struct Poller: Sendable {
         }
         if let next = nextWake(after: now) { actions.append(.wake(at: next)) }
         return actions
+    }
+
+    private func isUrgent(_ resource: Resource) -> Bool {
+        isVisible(resource) || resource == .capabilities || isAsking(resource)
+    }
+
+    /// The resource that has waited longest for its turn, if that is too long. Nil while a hidden resource is in flight,
+    /// because the other request is reserved for the screen.
+    private func longestOverdue(at now: Duration) -> Resource? {
+        guard slots.allSatisfy({ $0.value.inFlight == nil || isUrgent($0.key) }) else { return nil }
+        let waits = resources.compactMap { resource in
+            self[resource].queuedAt.map { (resource: resource, time: now - $0) }
+        }
+        guard let longest = waits.max(by: { $0.time < $1.time }) else { return nil }
+        return longest.time >= PollingLimits.maxQueueTime ? longest.resource : nil
     }
 
     /// Every resource, in the order of the requests.

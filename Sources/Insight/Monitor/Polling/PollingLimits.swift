@@ -49,6 +49,8 @@ package enum PollingLimits {
     static let gatheringTime: Duration = .milliseconds(250)
     /// Requests in flight at once.
     static let requestsInFlight = 2
+    /// After a request has waited this long for its turn, it goes before all others.
+    static let maxQueueTime: Duration = .seconds(5)
     /// A sample is stale once it is older than this many intervals.
     static let missedRefreshes = 2
 }
