@@ -1,7 +1,5 @@
 /// Where the backlog of a queue is heading.
 package struct QueueOutlook: Sendable {
-    /// The net rate is the change over this time, and needs at least the other.
-    private static let (window, leastTime) = (Duration.seconds(60), Duration.seconds(9))
     /// Nothing is forecast beyond a day.
     private static let horizon = 86_400.0
 
@@ -15,23 +13,11 @@ package struct QueueOutlook: Sendable {
 
     init(_ row: QueueRow) {
         isFull = row.overflows && row.problems.contains { $0.kind == .queueFull }
-        let samples = row.points.reversed().prefix { row.seenAt - $0.time <= Self.window }.compactMap {
-            both($0.time, $0.ready)
-        }
-        func slope(_ newer: (Duration, Double), _ older: (Duration, Double)) -> Double {
-            newer.0 > older.0 ? (newer.1 - older.1) / ((newer.0 - older.0) / .seconds(1)) : 0
-        }
-        guard let (newest, oldest) = both(samples.first, samples.last), newest.0 - oldest.0 >= Self.leastTime else {
-            net = nil
-            return
-        }
-        let net = slope(newest, oldest)
-        self.net = net
-        // A burst is no trend: each third of the time must go the same way. A stream keeps what was read, and delayed messages come back.
-        let thirds = (0...3).map { samples[$0 * (samples.count - 1) / 3] }
-        guard zip(thirds, thirds.dropFirst()).allSatisfy({ slope($0, $1) * net > 0 }), !row.queue.isStream,
-            row.queue.heldBack == 0, row.purpose != .delay
-        else { return }
+        let trend = BacklogTrend(row.points, at: row.seenAt)
+        net = trend?.rate
+        guard let trend, trend.isSteady else { return }
+        // A stream keeps what was read, and delayed messages come back.
+        guard !row.queue.isStream, row.queue.heldBack == 0, row.purpose != .delay else { return }
         isSteady = true
         let rules = QueueRules(row.queue)
         let bytesEach = both(row.queue.messageBytesReady, row.queue.messagesReady).flatMap {
@@ -39,7 +25,7 @@ package struct QueueOutlook: Sendable {
         }
         let limit = [rules.maxLength.map(Double.init), both(rules.maxBytes, bytesEach).map { Double($0) / $1 }]
             .compactMap { $0 }.min()
-        seconds = (net < 0 ? 0 : limit).map { ($0 - newest.1) / net }.flatMap {
+        seconds = (trend.rate < 0 ? 0 : limit).map { ($0 - trend.ready) / trend.rate }.flatMap {
             (1...Self.horizon).contains($0) ? $0 : nil
         }
     }

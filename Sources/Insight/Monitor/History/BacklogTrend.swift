@@ -1,0 +1,36 @@
+/// How the ready messages of a queue have changed over the last minute.
+package struct BacklogTrend: Sendable {
+    private static let window = Duration.seconds(60)
+    /// Three of RabbitMQ's samples, which are about five seconds apart.
+    private static let minSpan = Duration.seconds(9)
+
+    /// The ready messages in the newest sample.
+    package let ready: Double
+    /// The change in messages per second.
+    package let rate: Double
+    /// Whether each third of the time went the same way. A burst is not steady.
+    package let isSteady: Bool
+
+    /// Nil until the samples span enough time.
+    package init?(_ points: Ring<QueuePoint>, at now: Duration) {
+        let recent = points.reversed().prefix { now - $0.time <= Self.window }
+        let depths = recent.compactMap { point in point.ready.map { Depth(time: point.time, ready: $0) } }
+        guard let newest = depths.first, let oldest = depths.last, newest.time - oldest.time >= Self.minSpan else {
+            return nil
+        }
+        let rate = newest.rate(since: oldest)
+        let thirds = (0...3).map { depths[$0 * (depths.count - 1) / 3] }
+        self.rate = rate
+        ready = newest.ready
+        isSteady = zip(thirds, thirds.dropFirst()).allSatisfy { $0.rate(since: $1) * rate > 0 }
+    }
+
+    private struct Depth {
+        let time: Duration
+        let ready: Double
+
+        func rate(since older: Depth) -> Double {
+            time > older.time ? (ready - older.ready) / ((time - older.time) / .seconds(1)) : 0
+        }
+    }
+}
