@@ -58,6 +58,7 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost {
             mover: try running.mover(), drills: try running.drills())
         (embedded.onTimeline, embedded.onPurgeWithCopy) = (workload.timeline, endpoint.onPurge)
         embedded.onConversion = workload.converting
+        embedded.onFrame = workload.frameDrawn
         let session = ConsoleSession(broker: embedded, display: display)
         let end = await Result {
             if Screen.isAvailable { try await session.run() } else { try await Self.printOverview(session, workload) }

@@ -117,7 +117,19 @@ struct DemoWorkloadTests {
             beat.set(isWatched: isWatched)
             return beat.interval
         }
-        #expect(intervals == [.milliseconds(100), .milliseconds(10), .milliseconds(10)])
+        #expect(intervals == [.milliseconds(200), .milliseconds(10), .milliseconds(10)])
+    }
+
+    @Test("the traffic slows down while the console's frames are slow, and nothing is lost")
+    func slowFrames() async throws {
+        let counts = try await run { _, workload in
+            try await eventually("a longer beat") {
+                workload.frameDrawn(in: .seconds(1))
+                return workload.beat.interval > DemoBeat.calm ? true : nil
+            }
+            try await confirmsGoOn(of: "orders.eu", "audit.tx", in: workload)
+        }
+        #expect(counts.lost == 0 && counts.duplicated == 0, "\(counts)")
     }
 
     @Test("a new problem comes twice in ten minutes, and not in the first five")

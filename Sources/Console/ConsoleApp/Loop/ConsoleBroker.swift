@@ -18,6 +18,8 @@ package struct ConsoleBroker: Sendable {
     package var drills: (any DrillRunning)?
     /// Called whenever the screen changes, with whether it shows the timeline of the cluster.
     package var onTimeline: (@Sendable (_ isShown: Bool) -> Void)?
+    /// Called after each frame, with the time that it took to draw.
+    package var onFrame: (@Sendable (Duration) -> Void)?
     /// Called after a purge that has kept a copy. The broker itself sees only a consumer, and no purge.
     package var onPurgeWithCopy: (@Sendable (_ vhost: String, _ queue: String) -> Void)?
 

@@ -56,7 +56,8 @@ final class ConsoleLoop {
 
     private func draw() {
         shown.state.others = OtherBrokers(hidden.map(\.state))
-        screen.draw(shown.state.render(screen.size))
+        let duration = ContinuousClock().measure { screen.draw(shown.state.render(screen.size)) }
+        for open in [shown] + hidden { open.session.broker.onFrame?(duration) }
     }
 
     private func receiveAnswers() {

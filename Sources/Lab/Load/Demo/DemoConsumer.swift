@@ -9,13 +9,15 @@ struct DemoConsumer: Sendable {
     let ledger: DeliveryAudits
     let repairs: DemoRepairs
     let topology: DemoTopology
+    let beat: DemoBeat
     private let seen = Seen()
 
-    init(flow: DemoFlow, ledger: DeliveryAudits, repairs: DemoRepairs, topology: DemoTopology) {
+    init(flow: DemoFlow, ledger: DeliveryAudits, repairs: DemoRepairs, topology: DemoTopology, beat: DemoBeat) {
         self.flow = flow
         self.ledger = ledger
         self.repairs = repairs
         self.topology = topology
+        self.beat = beat
     }
 
     /// The reply code with which a broker closes a connection at an operator's request (AMQP 0-9-1 §1.2).
@@ -65,6 +67,7 @@ struct DemoConsumer: Sendable {
         private let flow: DemoFlow
         private let ledger: DeliveryAudits
         private let repairs: DemoRepairs
+        private let beat: DemoBeat
         private let mark: UInt32
         private var held: [UInt64] = []
         /// How many of them were held at the last tick already: these are acknowledged next.
@@ -77,6 +80,7 @@ struct DemoConsumer: Sendable {
             ledger = owner.ledger
             mark = ledger.mark(of: flow.queue)
             repairs = owner.repairs
+            beat = owner.beat
             if case .slow(let perSecond)? = flow.trouble ?? flow.episode?.trouble {
                 pace = DemoPace(perSecond: perSecond)
             }
@@ -121,7 +125,7 @@ struct DemoConsumer: Sendable {
         func tick(_ channel: ClientChannel) {
             guard !isOver else { return }
             switch repairs.trouble(of: flow) {
-            case .slow?: ripe = min(pace?.due(at: DeliveryAudits.now) ?? 0, held.count)
+            case .slow?: ripe = min(pace?.due(at: DeliveryAudits.now, slowdown: beat.slowdown) ?? 0, held.count)
             case .stuck?: ripe = 0
             case nil: break
             }

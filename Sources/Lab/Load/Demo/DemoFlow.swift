@@ -52,13 +52,13 @@ struct DemoFlow: Sendable {
     static let all = [
         DemoFlow(
             queue: "orders.eu", kind: .quorum, home: 1, maxLength: 20_000, exchange: "orders", key: "order.eu.new",
-            deadLetterExchange: "orders.dlx", perSecond: 1000,
+            deadLetterExchange: "orders.dlx", perSecond: 400,
             publishers: [DemoService("checkout-eu-1", node: 0), DemoService("checkout-eu-2", node: 2)],
             consumers: [DemoService("warehouse-eu-1", node: 2), DemoService("warehouse-eu-2", node: 0)],
             consumerTag: "pack-orders", rhythm: .wave(period: 47)),
         DemoFlow(
             queue: "orders.us", kind: .quorum, home: 0, maxLength: 10_000, exchange: "orders", key: "order.us.new",
-            perSecond: 350, document: .order(currency: "USD"), publishers: [DemoService("checkout-us", node: 2)],
+            perSecond: 200, document: .order(currency: "USD"), publishers: [DemoService("checkout-us", node: 2)],
             consumers: [DemoService("warehouse-us", node: 1)], consumerTag: "pack-orders", rhythm: .wave(period: 130)),
         DemoFlow(
             queue: "invoices", home: 2, maxLength: 3_000, dropsOldest: true, perSecond: 200, document: .invoice,

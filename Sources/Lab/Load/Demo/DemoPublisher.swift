@@ -51,6 +51,8 @@ struct DemoPublisher: Sendable {
         private var settled: UInt64 = 0
         /// Tags above `settled` that were settled one by one.
         private var settledBeyond: Set<UInt64> = []
+        /// The publish whose confirm is being timed. One at a time is enough to notice a slow broker.
+        private var timed: (tag: UInt64, sentAt: ContinuousClock.Instant)?
         private var isCommitting = false
         private var isOver = false
 
@@ -89,13 +91,13 @@ struct DemoPublisher: Sendable {
 
         func tick(_ channel: ClientChannel) {
             guard !isOver else { return }
-            let due = pace.due(at: DeliveryAudits.now)
+            let due = pace.due(at: DeliveryAudits.now, slowdown: beat.slowdown)
             if !isCommitting { publish(due, channel) }
             channel.onBeat(of: interval) { [self] in tick($0) }
         }
 
         /// A commit waits for the disk: more frequent commits would not be faster.
-        private var interval: Duration { flow.safety == .transactions ? DemoBeat.calm : beat.interval }
+        private var interval: Duration { flow.safety == .transactions ? DemoBeat.calm * beat.slowdown : beat.interval }
 
         private func publish(_ due: Int, _ channel: ClientChannel) {
             let room =
@@ -106,6 +108,7 @@ struct DemoPublisher: Sendable {
                 let number = ledger.write(flow.queue) { $0.published(by: publisher) } ?? published
                 if base == nil { base = number - 1 }
                 send(number, on: channel)
+                if flow.safety == .confirms, timed == nil { timed = (published, .now) }
                 last = number
             }
             guard flow.safety == .transactions, let last else { return }
@@ -139,6 +142,10 @@ struct DemoPublisher: Sendable {
 
         private func confirmed(_ tag: UInt64, isMultiple: Bool, isAck: Bool) {
             guard let base else { return }
+            if let timed, tag >= timed.tag {
+                beat.record(.confirm, .now - timed.sentAt)
+                self.timed = nil
+            }
             if isMultiple {
                 settled = max(settled, tag)
                 settledBeyond = settledBeyond.filter { $0 > settled }
@@ -171,14 +178,16 @@ struct DemoPace {
     private var last: UInt64?
 
     /// A delayed publisher catches up on at most this much time, milliseconds.
-    private static let arrears: UInt64 = 300
+    private static let arrears = 3 * (DemoBeat.calm / .milliseconds(1))
 
     init(perSecond: Double, _ rhythm: DemoRhythm = .steady) { (self.perSecond, self.rhythm) = (perSecond, rhythm) }
 
-    mutating func due(at now: UInt64) -> Int {
+    /// `now` is in milliseconds. The time since the last call counts `slowdown` times less.
+    mutating func due(at now: UInt64, slowdown: Int) -> Int {
         defer { last = now }
         guard let last else { return 0 }
-        let step = Double(min(now - min(now, last), Self.arrears)) / 1000
+        let elapsed = Double(now - min(now, last)) / Double(slowdown)
+        let step = min(elapsed, Self.arrears) / 1000
         seconds += step
         owed += perSecond * rhythm.factor(at: seconds) * step * Double.random(in: 0.85...1.15)
         let count = owed.rounded(.down)

@@ -22,7 +22,7 @@ package struct DemoWorkload: Sendable {
     private let rate: Double
     let ledger = DeliveryAudits(DemoFlow.all)
     private let repairs = DemoRepairs()
-    private let beat = DemoBeat()
+    let beat = DemoBeat()
 
     /// A workload for the nodes at `uris`, at least one. `rate` multiplies the number of messages.
     package init(uris: [AMQPURI], rate: Double = 1) {
@@ -61,9 +61,12 @@ package struct DemoWorkload: Sendable {
         repairs.converting(isRunning ? flow.queue : nil)
     }
 
-    /// While the timeline of the confirms is on the screen, the publishers send every 10 ms instead of every 100 ms. Their
+    /// While the timeline of the confirms is on the screen, the publishers send every 10 ms instead of every 200 ms. Their
     /// rate stays the same.
     package func timeline(isShown: Bool) { beat.set(isWatched: isShown) }
+
+    /// Reports how long the console took to draw a frame. The traffic slows down while frames or confirms are slow.
+    package func frameDrawn(in duration: Duration) { beat.record(.frame, duration) }
 
     /// Time between two checks for missing messages.
     private static let lookInterval = Duration.milliseconds(250)
@@ -106,7 +109,8 @@ package struct DemoWorkload: Sendable {
         await withTaskGroup(of: Void.self) { tasks in
             for flow in DemoFlow.all {
                 for service in flow.consumers {
-                    let consumer = DemoConsumer(flow: flow, ledger: ledger, repairs: repairs, topology: topology)
+                    let consumer = DemoConsumer(
+                        flow: flow, ledger: ledger, repairs: repairs, topology: topology, beat: beat)
                     // Consumers stop after the publishers, so that a full queue gets some room.
                     tasks.addTask {
                         await serve(flow, stoppingAfter: .seconds(1)) {
@@ -135,6 +139,7 @@ package struct DemoWorkload: Sendable {
                 }
             }
             tasks.addTask { await line(DemoFlow.unheard.service, group).keep(publishUnheard) }
+            tasks.addTask { await beat.adapt() }
         }
     }
 
@@ -171,13 +176,13 @@ package struct DemoWorkload: Sendable {
         let ticking = Task {
             var pace = DemoPace(perSecond: DemoFlow.unheard.perSecond)
             while !Task.isCancelled {
-                let count = pace.due(at: DeliveryAudits.now)
+                let count = pace.due(at: DeliveryAudits.now, slowdown: beat.slowdown)
                 channel.onLoop { channel in
                     for body in bodies.shuffled().prefix(count) {
                         body.withUnsafeBytes { channel.publish(template, body: $0) }
                     }
                 }
-                try await Task.sleep(for: .milliseconds(100))
+                try await Task.sleep(for: DemoBeat.calm * beat.slowdown)
             }
         }
         defer { ticking.cancel() }
