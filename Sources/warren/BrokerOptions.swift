@@ -63,6 +63,15 @@ struct BrokerOptions: ParsableArguments {
     )
     var salvage = false
 
+    /// For tests, which start thousands of brokers. Each start fills a segment with zeros.
+    @Option(
+        name: .customLong("segment-size"), help: ArgumentHelp("Size of a journal segment, in KiB.", visibility: .hidden)
+    )
+    var segmentKiB = Self.segmentKiBRange.upperBound
+
+    /// The disk alarm leaves no room for segments above the default size.
+    private static let segmentKiBRange = 64...(Journal.segmentBytes >> 10)
+
     @OptionGroup(title: "TLS") var tls: TLSArguments
 
     /// The ports that the options name.
@@ -82,6 +91,7 @@ struct BrokerOptions: ParsableArguments {
                 ("--http-host", !httpHosts.isEmpty), ("--memory-limit", memoryLimitMiB != standard.memoryLimitMiB),
                 ("--data", data != nil), ("--ephemeral", ephemeral), ("--sync", sync != standard.sync),
                 ("--salvage", salvage), ("--tls-certificate", tls.certificate != nil),
+                ("--segment-size", segmentKiB != standard.segmentKiB),
             ]
             return (options + chosenPorts.named.map { ($0.option, $0.port != nil) }).first { $0.1 }?.0
         }
@@ -104,6 +114,10 @@ struct BrokerOptions: ParsableArguments {
         if !(16...1_048_576).contains(memoryLimitMiB) {
             throw ValidationError("--memory-limit \(memoryLimitMiB): use 16 to 1048576 MiB")
         }
+        let sizes = Self.segmentKiBRange
+        if !sizes.contains(segmentKiB) {
+            throw ValidationError("--segment-size \(segmentKiB): use \(sizes.lowerBound) to \(sizes.upperBound) KiB")
+        }
     }
 
     /// No option: only the demo sets it. With few messages, frequent snapshots and packing cost little and save much memory.
@@ -116,6 +130,7 @@ struct BrokerOptions: ParsableArguments {
         var management = ManagementSettings(hostNames: httpHosts)
         var node = NodeConfiguration(
             users: users, memoryLimit: memoryLimitMiB << 20, seed: .random(in: .min ... .max))
+        node.segmentBytes = segmentKiB << 10
         if holdsFewMessages {
             (node.quorumLogBytes, node.maxIdleBytes) = (1 << 20, min(4 << 20, node.memoryLimit / 16))
         }

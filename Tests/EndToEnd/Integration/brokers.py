@@ -17,6 +17,9 @@ from amqp import PATIENCE, Client
 
 HERE = pathlib.Path(__file__).resolve().parent
 FREE_PORTS = ["--amqp-port", "0", "--http-port", "0"]
+# Each start of a node fills a journal segment with zeros, which is 32 MiB by default.
+SEGMENT_KIB = 1024
+SMALL_SEGMENTS = ["--segment-size", SEGMENT_KIB]
 
 
 def eventually(condition, what, seconds=PATIENCE):

@@ -14,7 +14,7 @@ import xmlrpc.server
 import pytest
 
 import rabbitmq_release
-from brokers import HERE, Broker, RabbitMQ, Warren, output
+from brokers import HERE, SMALL_SEGMENTS, Broker, RabbitMQ, Warren, output
 from place import Place
 
 # For each test. Each round, sequence or minute that an option asks for adds a minute.
@@ -97,7 +97,7 @@ def binary():
 @pytest.fixture(scope="session")
 def warren(binary):
     """One node for all tests of a worker. It has a data folder, because RabbitMQ keeps durable data on a disk too."""
-    with Warren(binary, "--metrics-port", "0") as broker:
+    with Warren(binary, *SMALL_SEGMENTS, "--metrics-port", "0") as broker:
         yield broker.start()
         assert broker.is_running(), broker.log()[-4000:]
 
@@ -107,7 +107,7 @@ def new_warren(binary):
     """Makes a Warren of the test's own from options of `warren serve`. The test starts it; a failure shows its log."""
     with contextlib.ExitStack() as stack:
         def make(*options):
-            broker = stack.enter_context(Warren(binary, *options))
+            broker = stack.enter_context(Warren(binary, *SMALL_SEGMENTS, *options))
             stack.callback(lambda: broker.process and print(broker.log()[-4000:]))
             return broker
 

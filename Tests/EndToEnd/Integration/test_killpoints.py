@@ -4,6 +4,7 @@ A broker begins a directory, takes a queue and a message, and is stopped in orde
 until it comes through. After each kill it must start, take another message, and start again with all that was confirmed.
 """
 import contextlib
+import os
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -11,13 +12,13 @@ import pika
 import pytest
 
 from amqp import PATIENCE
-from brokers import DidNotStart, Warren, preload
+from brokers import SEGMENT_KIB, SMALL_SEGMENTS, DidNotStart, Warren, preload
 
 PERSISTENT = pika.BasicProperties(delivery_mode=2)
-SEGMENT_BYTES = 32 << 20
+SEGMENT_BYTES = SEGMENT_KIB << 10
 BROKEN = pika.exceptions.AMQPError, OSError
 # Brokers at a time.
-JOBS = 4
+JOBS = min(len(os.sched_getaffinity(0)), 4)
 
 
 def insist(broker, work):
@@ -81,7 +82,7 @@ def test_a_kill_before_any_change_of_a_directory_leaves_one_that_starts_again_an
     library = preload("killpoint", tmp_path)
 
     def is_killed(change):
-        with Warren(binary, "--nodes", nodes) as broker:
+        with Warren(binary, *SMALL_SEGMENTS, "--nodes", nodes) as broker:
             try:
                 return kill_before(broker, library, change, passing_bytes)
             except Exception as error:

@@ -42,8 +42,8 @@ public final class TestBroker: Sendable {
     /// without, nothing survives it.
     public static func warren(_ options: [String] = [], data: String? = nil) async throws -> TestBroker {
         let place = data.map { ["--data", $0] } ?? ["--ephemeral"]
-        let command = [Repository.warren, "serve", "--amqp-port", "0", "--http-port", "0"] + place + options
-        return try await TestBroker(.guarded(command), isGuarded: true)
+        let command = [Repository.warren, "serve", "--amqp-port", "0", "--http-port", "0", "--segment-size", "1024"]
+        return try await TestBroker(.guarded(command + place + options), isGuarded: true)
     }
 
     deinit {

@@ -54,7 +54,7 @@ package final class RunningCluster: Sendable {
         let data = options.data ?? DataOptions(path: temporary?.path ?? "")
         do {
             var template = template
-            if options.data == nil { template.segmentBytes = Self.temporarySegmentBytes }
+            if options.data == nil { template.segmentBytes = min(template.segmentBytes, Self.temporarySegmentBytes) }
             directory = try ClusterDirectory(
                 path: data.path, members: options.names.map(ClusterNodeSettings.directoryName))
             let settings = ClusterNodeSettings(

@@ -13,7 +13,9 @@ import WarrenTestSupport
 func withCluster(
     _ options: ClusterOptions = ClusterOptions(allowsFaults: true), _ body: (RunningCluster) async throws -> Void
 ) async throws {
-    let cluster = try await RunningCluster.start(options)
+    var template = NodeConfiguration(seed: .random(in: .min ... .max))
+    template.segmentBytes = 1 << 20
+    let cluster = try await RunningCluster.start(options, template: template)
     do {
         try await body(cluster)
     } catch {
