@@ -45,7 +45,7 @@ private struct Shop {
     private func fill(_ key: Key, _ texts: [String]) async throws {
         await headless.press([key] + texts.flatMap { $0.map(Key.character) + [.tab] }.dropLast())
         try await headless.answer { _ in .enter }
-        try #require(headless.state.status?.outcome == .accepted, "\(headless.state.render().text)")
+        try #require(headless.statusAfterKey?.outcome == .accepted, "\(headless.state.render().text)")
     }
 
     private func select(_ name: String, in panel: String) async throws {

@@ -14,6 +14,9 @@ final class HeadlessConsole {
     /// Why a confirmation last could not read its object. Enter cancels such a dialog, and the status message has no
     /// reason.
     private(set) var failedReading: EndpointError?
+    /// The status message right after the last key and the change that it made. Later news, such as a node that goes silent
+    /// on a busy machine, replaces that message on the screen.
+    private(set) var statusAfterKey: StatusMessage?
     let client: PollingClient
     let endpoint: RemoteEndpoint
     private let services: BrokerServices
@@ -92,7 +95,15 @@ final class HeadlessConsole {
     }
 
     /// Presses keys, one after the other.
-    func press(_ keys: [Key]) async { for key in keys { await handle(.key(key)) } }
+    func press(_ keys: [Key]) async {
+        for key in keys {
+            await handle(.key(key))
+            statusAfterKey = state.status
+        }
+    }
+
+    /// Removes the status message, so that it is not taken for the answer to the next key.
+    func clearStatus() { state.status = nil }
 
     /// Types a command and runs it.
     func run(_ command: String) async { await press([":"] + command.map { Key.character($0) } + [.enter]) }

@@ -189,6 +189,7 @@ private struct Walk {
         let reason = headless.state.refusal(of: action)
         // The Failover panel keeps its picture by itself, some time after a crash.
         let wasLive = headless.state.isLive
+        headless.clearStatus()
         let group = (action.standIn(headless.state) ?? action).group
         await headless.press([action.defaultKeys[0]])
         if let reason {
@@ -197,7 +198,7 @@ private struct Walk {
         }
         offered.insert(action)
         guard group == .change else {
-            #expect(headless.state.status?.outcome != .failed, "\(what): \(headless.state.status?.text ?? "")")
+            #expect(headless.statusAfterKey?.outcome != .failed, "\(what): \(headless.statusAfterKey?.text ?? "")")
             try await close()
             // Undo what the key has switched.
             if [.problemsOnly, .follow, .allColumns].contains(action) { await headless.press([action.defaultKeys[0]]) }
@@ -222,7 +223,7 @@ private struct Walk {
             return try await headless.wait(for: "the empty list") { $0.status?.text.contains("no copies") == true }
         }
         if headless.state.panel == .messages, headless.state.feed?.isQueue == true { return try await putBack() }
-        let status = headless.state.status
+        let status = headless.statusAfterKey
         #expect(status?.outcome == .accepted, "\(what): \(status?.text ?? "nothing was said")")
         try await settle(action, name)
     }

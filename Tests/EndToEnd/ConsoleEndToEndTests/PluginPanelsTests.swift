@@ -79,7 +79,7 @@ struct PluginPanelsTests {
         await headless.press([key, .tab])
         try await headless.answer { _ in .enter }
         let why = headless.failedReading?.message ?? ""
-        try #require(headless.state.status?.outcome == .accepted, "\(why)\n\(headless.state.render().text)")
+        try #require(headless.statusAfterKey?.outcome == .accepted, "\(why)\n\(headless.state.render().text)")
     }
 }
 
