@@ -5,8 +5,16 @@ let settings = ["ExistentialAny", "MemberImportVisibility", "InternalImportsByDe
     SwiftSetting.enableUpcomingFeature($0)
 }
 
-/// Compiles the deliberate bugs of `PlantedFault`, with which tests show that their checks work. Not in the product.
-let plantedFaults = SwiftSetting.define("PLANTED_FAULTS", .when(configuration: .debug))
+/// Set by `Tests/Tools/build`. "The quick build" in docs/CONTRIBUTING.md explains it.
+let isQuickBuild = Context.environment["WARREN_BUILD"] == "quick"
+
+/// Compiles the deliberate bugs of `PlantedFault`, with which tests show that their checks work. Not in a release build.
+let plantedFaults = SwiftSetting.define("PLANTED_FAULTS", isQuickBuild ? nil : .when(configuration: .debug))
+
+/// For code that runs for every message, sample or cell of the screen. It is optimised even in the quick build, where it
+/// keeps its assertions. Only `-Xfrontend` takes precedence over the `-Onone` on that build's command line.
+let hot: [SwiftSetting] = isQuickBuild ? [.unsafeFlags(["-Xfrontend", "-O", "-assert-config", "Debug"])] : []
+let hotC: [CSetting] = isQuickBuild ? [.unsafeFlags(["-Xclang", "-O2"])] : []
 
 /// For code that runs a few times a second, and for code that only connects other modules. Both shorten a release build.
 let small: [SwiftSetting] = [.unsafeFlags(["-Osize"], .when(configuration: .release))]
@@ -25,7 +33,7 @@ let program = Target.executableTarget(
         "DrillModel", "Drills", "Engine", "Journal", "Load", "LocalCluster", "ManagementClient", "ManagementModel",
         "ManagementServer", "Messages", "MessagesModel", "Monitor", "POSIX", "Proxy", "Recording", "Remote", "Reports",
         "ServerTLS", "Terminal", "CWarrenMalloc", "ArgumentParser", "Logging",
-    ]), swiftSettings: settings + cold,
+    ]), swiftSettings: settings + cold + (isQuickBuild ? [.define("QUICK_BUILD")] : []),
     // The toolchain's default linker takes longer than the compiler needs for a change in a panel.
     linkerSettings: [.unsafeFlags(["-use-ld=lld"], .when(platforms: [.linux]))])
 
@@ -40,7 +48,7 @@ let console: [Target] = [
     // Panels cannot see the state of the console: only `ConsoleApp` has it.
     module(
         "Console/Panels/OverviewPanels",
-        ["Audit", "Changes", "ClientPanels", "ClusterPanels", "DrillModel", "Recording", "Reports"], flags: small),
+        ["Audit", "Changes", "ClientPanels", "ClusterPanels", "DrillModel", "Recording", "Reports"], flags: small + hot),
     module(
         "Console/Panels/AdminPanels", ["Changes", "ClientPanels", "ClusterPanels", "Config", "Reports"], flags: small),
     module(
@@ -56,8 +64,8 @@ let console: [Target] = [
             "Monitor", "Pattern", "Recording", "Reports", "Terminal",
         ], flags: small),
     // Tables, charts and forms. It imports no model, so it can know no panel and no queue.
-    module("Console/ConsoleKit", ["Basics", "Pattern", "Terminal"]),
-    module("Console/Terminal", ["Basics", "POSIX", "CWarrenNcurses"]),
+    module("Console/ConsoleKit", ["Basics", "Pattern", "Terminal"], flags: hot),
+    module("Console/Terminal", ["Basics", "POSIX", "CWarrenNcurses"], flags: hot),
 ]
 
 /// What Warren knows of a broker.
@@ -72,8 +80,8 @@ let insight: [Target] = [
         "Insight/Changes",
         ["Audit", "Basics", "Config", "Diagnosis", "ManagementModel", "MessagesModel", "Monitor", "POSIX", "Topology"],
         flags: small),
-    module("Insight/Monitor", ["Basics", "Diagnosis", "DrillModel", "ManagementModel", "Pattern"]),
-    module("Insight/Diagnosis", ["Basics", "ManagementModel", "Topology"], flags: small),
+    module("Insight/Monitor", ["Basics", "Diagnosis", "DrillModel", "ManagementModel", "Pattern"], flags: hot),
+    module("Insight/Diagnosis", ["Basics", "ManagementModel", "Topology"], flags: small + hot),
     module("Insight/Audit", ["Basics", "DrillModel", "ManagementModel", "Pattern", "Topology"], flags: small),
 ]
 
@@ -85,7 +93,7 @@ let lab: [Target] = [
             "AMQP", "AMQPClient", "AMQPServer", "Basics", "Config", "DrillModel", "Engine", "Load", "LocalCluster",
             "ManagementModel", "Pattern", "NIOCore", "NIOPosix",
         ], flags: small),
-    module("Lab/Load", ["AMQP", "AMQPClient", "ManagementModel", "Histogram", "NIOCore", "NIOPosix"]),
+    module("Lab/Load", ["AMQP", "AMQPClient", "ManagementModel", "Histogram", "NIOCore", "NIOPosix"], flags: hot),
 ]
 
 /// How it reaches a broker.
@@ -105,7 +113,8 @@ let client: [Target] = [
             "ManagementModel", "MessagesModel", "POSIX", "Proxy", "AsyncHTTPClient", "NIOCore", "NIOHTTP1",
             "NIOHTTPCompression", "NIOPosix", "NIOSOCKS", "NIOSSL",
         ], flags: small),
-    module("Client/AMQPClient", ["AMQP", "Proxy", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSOCKS", "NIOSSL"]),
+    module(
+        "Client/AMQPClient", ["AMQP", "Proxy", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSOCKS", "NIOSSL"], flags: hot),
     module("Client/Config", ["Proxy", "Subprocess", "SystemPackage", "Yams"], flags: cold),
     module("Client/Proxy", []),
 ]
@@ -132,16 +141,16 @@ let broker: [Target] = [
         [
             "Auth", "Engine", "Journal", "ManagementModel", "POSIX", "ServerTLS", "NIOConcurrencyHelpers", "NIOCore",
             "NIOPosix",
-        ]),
+        ], flags: hot),
     module("Broker/ServerTLS", ["Auth", "NIOCore", "NIOSSL", "NIOTLS", "SwiftASN1"]),
     module(
         "Broker/Engine",
         [
             "AMQP", "Auth", "Basics", "Journal", "ManagementModel", "POSIX", "Pattern", "Raft", "DequeModule",
             "HeapModule",
-        ], flags: [plantedFaults]),
-    module("Broker/Raft", ["Basics"], flags: [plantedFaults]),
-    module("Broker/Journal", ["Basics", "POSIX", "CWarrenJournal"]),
+        ], flags: hot + [plantedFaults]),
+    module("Broker/Raft", ["Basics"], flags: hot + [plantedFaults]),
+    module("Broker/Journal", ["Basics", "POSIX", "CWarrenJournal"], flags: hot),
     module("Broker/Auth", ["POSIX", "CWarrenDigest"], linked: [.linkedLibrary("md", .when(platforms: [.linux]))]),
 ]
 
@@ -150,24 +159,24 @@ let model: [Target] = [
     module("Model/MessagesModel", ["AMQP", "Basics", "ManagementModel", "Topology", "CWarrenZlib"]),
     module("Model/DrillModel", ["ManagementModel"]),
     module("Model/Topology", ["Basics", "ManagementModel"]),
-    module("Model/ManagementModel", ["Basics", "Pattern"]),
-    module("Model/AMQP", ["Basics"]),
+    module("Model/ManagementModel", ["Basics", "Pattern"], flags: hot),
+    module("Model/AMQP", ["Basics"], flags: hot),
 ]
 
 let support: [Target] = [
     module("Support/Pattern", ["CWarrenPCRE2"]),
-    module("Support/Basics", []),
+    module("Support/Basics", [], flags: hot),
     module("Support/POSIX", []),
     // CRC-32C by the processor's instruction, which Swift has no way to ask for.
-    .target(name: "CWarrenJournal", path: "Sources/Support/CWarrenJournal"),
-    systemLibrary("CWarrenNcurses"),
-    systemLibrary("CWarrenMalloc"),
+    .target(name: "CWarrenJournal", path: "Sources/Support/CWarrenJournal", cSettings: hotC),
+    systemLibrary("CWarrenNcurses", apt: "libncursesw5-dev", dnf: "ncurses-devel"),
+    systemLibrary("CWarrenMalloc", apt: "libc6-dev", dnf: "glibc-devel"),
     // Recordings are gzip files, which zlib can write in pieces and read up to a cut. Bodies may be packed too.
-    systemLibrary("CWarrenZlib"),
+    systemLibrary("CWarrenZlib", apt: "zlib1g-dev", dnf: "zlib-devel"),
     // The hash functions of passwords, from the system: a package would add a quarter to the build.
-    systemLibrary("CWarrenDigest"),
+    systemLibrary("CWarrenDigest", apt: "libmd-dev", dnf: "libmd-devel"),
     // Regular expressions by PCRE2, the library that RabbitMQ reads them with.
-    systemLibrary("CWarrenPCRE2"),
+    systemLibrary("CWarrenPCRE2", apt: "libpcre2-dev", dnf: "pcre2-devel"),
 ]
 
 // MARK: Tests and tools
@@ -340,13 +349,16 @@ if tool == "benchmarks" {
         resources: resources, swiftSettings: settings + flags, linkerSettings: linked)
 }
 
-func systemLibrary(_ name: String) -> Target { .systemLibrary(name: name, path: "Sources/Support/" + name) }
+func systemLibrary(_ name: String, apt: String, dnf: String) -> Target {
+    .systemLibrary(name: name, path: "Sources/Support/" + name, providers: [.apt([apt]), .yum([dnf])])
+}
 
 @MainActor func test(_ path: String, _ imports: [String], exclude: [String] = []) -> Target {
     .testTarget(
         name: String(path.split(separator: "/")[1]), dependencies: dependencies(imports), path: "Tests/" + path,
         exclude: exclude,
-        swiftSettings: settings)
+        // SwiftPM always indexes tests, and by default also the system modules that they import.
+        swiftSettings: settings + (isQuickBuild ? [.unsafeFlags(["-index-ignore-system-modules"])] : []))
 }
 
 func benchmark(_ name: String, _ dependencies: [Target.Dependency]) -> Target {

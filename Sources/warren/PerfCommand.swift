@@ -112,6 +112,9 @@ struct PerfCommand: AsyncParsableCommand {
 
     func run() async throws {
         let brokers = try Failure.reading("--uri") { try AMQPURI.read(uris, allowsInsecure: true) }
+        if Build.isQuick {
+            Main.warn("this is the quick build, which is only partly optimised. For benchmarks, build with ./release")
+        }
         let risk = "queues warren.perf.* may be left behind"
         try show(
             await StopSignals.run(cleaningUpWithin: Self.deletionPatience, else: risk) { try await measure(brokers) })

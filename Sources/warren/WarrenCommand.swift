@@ -1,7 +1,6 @@
 import ArgumentParser
 import WarrenBasics
 import WarrenConfig
-import WarrenEngine
 
 /// `warren`: the list of subcommands. It has the options of the console, so that they may stand before a subcommand.
 struct WarrenCommand: AsyncParsableCommand {
@@ -14,7 +13,7 @@ struct WarrenCommand: AsyncParsableCommand {
             warren --context production         a broker that you have saved
             warren                              an empty embedded broker
             """,
-        version: "warren \(NodeConfiguration.version)",
+        version: Build.version,
         subcommands: [
             ConsoleCommand.self, DemoCommand.self, ServeCommand.self, SnapshotCommand.self, RecordCommand.self,
             ReplayCommand.self, DefinitionsCommand.self, MessagesCommand.self,

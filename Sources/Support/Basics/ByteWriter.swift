@@ -4,7 +4,7 @@
 ///     writer.write(epoch)
 ///     writer.write(flags)
 ///
-/// Only debug builds check that the fields fit, because every delivery is written this way.
+/// Only builds with assertions check that the fields fit, because every delivery is written this way.
 @frozen
 public struct ByteWriter {
     @usableFromInline var next: UnsafeMutableRawPointer

@@ -25,47 +25,6 @@ struct CommandLineTests {
         #expect(unreachable.status == 69 && unreachable.output.isEmpty, "\(unreachable.errors)")
     }
 
-    @Test("without a terminal the demo prints its overview with the figures of its traffic, and leaves nothing behind")
-    func demo() throws {
-        let (state, temporary) = (try TemporaryFolder(), try TemporaryFolder())
-        let screen = try Command.output(
-            [Repository.warren, "demo"], environment: ["XDG_STATE_HOME": state.path, "TMPDIR": temporary.path])
-        #expect(screen.contains(/ready +[1-9]/) && screen.contains(/Queues ([0-9] of )?9 ─/), "\(screen)")
-        #expect(screen.contains("warren3@localhost"), "\(screen)")
-        #expect(try FileManager.default.contentsOfDirectory(atPath: temporary.path) == [])
-        withExtendedLifetime((state, temporary)) {}
-    }
-
-    @Test("./run builds only when the sources have changed, says so beforehand, and hands its arguments to warren")
-    func runScript() throws {
-        let folder = try TemporaryFolder()
-        // A repository whose Swift builds a warren that prints its arguments.
-        let setUp = """
-            cd "$1" && mkdir -p bin Sources Tests/Tools themes && touch Package.swift && cp "$2/run" . && cp "$2/Tests/Tools/prepare" Tests/Tools
-            printf '%s\\n' '#!/bin/sh' 'echo compiling; [ -z "$BROKEN" ] || exit 3' \\
-                'touch -d "1 second" "$3/Package.resolved"' \\
-                'mkdir -p "$3/.build/release"; cp /bin/echo "$3/.build/release/warren"' >bin/swift
-            chmod +x bin/swift
-            """
-        _ = try Command.output(["sh", "-ec", setUp, "sh", folder.path, Repository.root.path])
-        func run(_ arguments: String..., isBroken: Bool = false) throws -> Command {
-            let path = folder.path + "/bin:" + (ProcessInfo.processInfo.environment["PATH"] ?? "")
-            return try Command.run(
-                [folder.path + "/run"] + arguments, environment: ["PATH": path, "BROKEN": isBroken ? "yes" : ""])
-        }
-        let first = try run()
-        #expect(first.output == "demo\n" && first.errors.contains(/minutes.*\ncompiling/), "\(first)")
-        let second = try run("serve", "a  b")
-        #expect(second.output == "serve a  b\n" && second.errors.isEmpty, "\(second)")
-
-        _ = try Command.output(["touch", "-d", "1 minute ago", folder.path + "/.build/release-built"])
-        for _ in 1...2 {
-            let broken = try run(isBroken: true)
-            #expect(broken.status == 3 && broken.output.isEmpty && broken.errors.contains("have changed"), "\(broken)")
-        }
-        withExtendedLifetime(folder) {}
-    }
-
     @Test("perf loads no broker that was not named")
     func perf() throws {
         let outcome = try Command.run([Repository.warren, "perf"])

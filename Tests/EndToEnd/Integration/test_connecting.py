@@ -409,7 +409,14 @@ def test_bash_completes_files_contexts_and_drills(binary, tmp_path, typed, offer
 
 def test_the_version_is_the_newest_of_the_changelog(binary):
     changelog = (HERE.parents[2] / "docs/CHANGELOG.md").read_text()
-    assert output(binary, "--version").split() == ["warren", re.search(r"^## (\d\S+)", changelog, re.M)[1]]
+    version = re.search(r"^## (\d\S+)", changelog, re.M)[1]
+    assert output(binary, "--version").removesuffix(" (quick build)\n").split() == ["warren", version]
+
+
+def test_the_version_and_perf_say_so_if_the_build_is_the_quick_one(binary):
+    is_quick = "/.build/quick/" in binary
+    assert ("quick build" in output(binary, "--version")) == is_quick
+    assert ("quick build" in run(binary, "perf", "--uri", "amqp://127.0.0.1:1").stderr) == is_quick
 
 
 def test_the_help_of_a_mistyped_subcommand_names_the_right_one(binary):

@@ -150,6 +150,7 @@ def rounds(pytestconfig):
     return pytestconfig.option.rounds or 8
 
 
+@pytest.mark.main
 def test_nothing_confirmed_or_committed_is_lost_nothing_comes_twice_and_nothing_settled_returns(new_warren, rounds, seed):
     assert first_problems(new_warren("--sync", "always"), rounds, seed) == []
 

@@ -331,7 +331,8 @@ def fail_over(cluster, fault, rounds):
     assert world.unmarked == [], "delivered again without being marked"
 
 
-@pytest.mark.parametrize("fault", ["crash", "power-loss", "isolate", pytest.param("pause", marks=pytest.mark.release)])
+@pytest.mark.parametrize("fault", [
+    pytest.param("crash", marks=pytest.mark.main), "power-loss", "isolate", pytest.param("pause", marks=pytest.mark.release)])
 def test_nothing_confirmed_is_lost_with_the_leader_of_a_quorum_queue_and_all_clients_go_on(cluster, fault, pytestconfig):
     fail_over(cluster, fault, pytestconfig.option.rounds)
 

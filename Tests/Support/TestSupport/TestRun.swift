@@ -5,7 +5,7 @@ public import Testing
 public enum TestRun: String, Sendable {
     /// A plain `swift test`, which needs nothing but the build.
     case quick
-    /// `Tests/run`.
+    /// `Tests/run all`.
     case integration
     /// `Tests/run long`.
     case long
@@ -31,7 +31,7 @@ public enum TestRun: String, Sendable {
 extension Trait where Self == ConditionTrait {
     /// For a test that needs other programs, the machine for itself, or several seconds.
     public static var integration: Self {
-        .enabled(if: TestRun.current != .quick, "an integration test: Tests/run, or WARREN_TESTS=integration")
+        .enabled(if: TestRun.current != .quick, "an integration test: Tests/run all, or WARREN_TESTS=integration")
     }
 
     /// For a test whose subject is a large size.

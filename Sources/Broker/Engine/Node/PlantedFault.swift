@@ -1,6 +1,6 @@
 #if PLANTED_FAULTS
     /// Deliberate bugs, which tests set to show that their checks find them. A release build has none of them:
-    /// `Package.swift` defines `PLANTED_FAULTS` only in builds for tests.
+    /// `Package.swift` defines `PLANTED_FAULTS` only in debug builds and in the quick build.
     package enum PlantedFault: Sendable {
         /// A publish whose content comes in a later read is confirmed as soon as its method is there, before any queue
         /// has the message.

@@ -10,19 +10,28 @@ hold one are named by WARREN_RABBITMQ, separated by colons. A RabbitMQ that is i
 it has the version.
 
 Debian has neither 3.13 nor 4.2. They come from conda-forge, which needs `micromamba`, and only long tests use them.
+
+`install` exits with 1 if a download keeps failing, and with 3 if the unreleased Debian no longer has its release.
 """
 
+import fnmatch
 import glob
 import os
 import shlex
 import shutil
 import subprocess
 import sys
+import time
 
 REPOSITORY = os.path.abspath(os.path.join(os.path.dirname(__file__), "../../../.."))
 # The version, the Debian release that has it and the version of the package. The last is a pattern: Debian keeps only
-# the newest revision. forky is not released yet and may go on to the next RabbitMQ; installing says so then.
+# the newest revision.
 RELEASES = {"3.10": ("bookworm", "3.10.8*"), "4.0": ("trixie", "4.0.5*"), "4.3": ("forky", "4.3.*")}
+# It may go on to the next RabbitMQ at any time.
+UNRELEASED_SUITE = "forky"
+SUPERSEDED_STATUS = 3
+# Seconds between the attempts of a download.
+RETRY_PAUSES = [5, 30]
 # The packages of conda-forge, pinned.
 CONDA_RELEASES = {"3.13": ["rabbitmq-server=3.13.7", "erlang=26.2.5"], "4.2": ["rabbitmq-server=4.2.5", "erlang=27.3.4"]}
 VERSIONS = [*RELEASES, *CONDA_RELEASES]
@@ -34,6 +43,14 @@ PROGRAMS = ["beam.smp", "epmd", "erl_child_setup", "erlexec", "inet_gethost"]
 
 class Missing(Exception):
     """A release is not here or cannot be installed; the text says why."""
+
+
+class DownloadFailed(Missing):
+    """Another attempt may succeed."""
+
+
+class Superseded(Missing):
+    """The mirror has answered, and no longer offers the release."""
 
 
 class Release:
@@ -50,7 +67,7 @@ class Release:
                 self.version, self.folder = version, folder
                 self.server = os.path.join(homes[0], "sbin/rabbitmq-server")
                 return
-        raise Missing(f"RabbitMQ {version} is not here: Tests/run installs it")
+        raise Missing(f"RabbitMQ {version} is not here: 'Tests/run all' installs it")
 
     def one(self, *patterns):
         found = [path for pattern in patterns for path in glob.glob(os.path.join(self.folder, pattern))]
@@ -89,6 +106,17 @@ def own_folder(version):
 
 
 def install(version):
+    print(f"Downloading RabbitMQ {version} into {own_folder(version)}", file=sys.stderr)
+    for pause in RETRY_PAUSES:
+        try:
+            return download(version)
+        except DownloadFailed as reason:
+            print(f"{reason}\nTrying again in {pause} s.", file=sys.stderr)
+            time.sleep(pause)
+    download(version)
+
+
+def download(version):
     """Unpacks a release and all that it needs from Debian's mirror, or from conda-forge."""
     if version in CONDA_RELEASES:
         if not shutil.which("micromamba"):
@@ -115,8 +143,13 @@ def install(version):
         "Dir::Etc::Preferences": "/dev/null", "Dir::Etc::PreferencesParts": "/dev/null",
         "Acquire::Languages": "none", "Acquire::Retries": "3", "APT::Update::Error-Mode": "any",
         "APT::Install-Recommends": "false", "APT::Sandbox::User": "root", "Debug::NoLocking": "true"}
-    apt = ["apt-get", "-q", "-y", *(f"-o{name}={value}" for name, value in settings.items())]
+    options = [f"-o{name}={value}" for name, value in settings.items()]
+    apt = ["apt-get", "-q", "-y", *options]
     run([*apt, "update"], version)
+    offered = run(["apt-cache", *options, "madison", "rabbitmq-server"], version)
+    if suite == UNRELEASED_SUITE and not fnmatch.filter(offered.split(), package):
+        shutil.rmtree(work)
+        raise Superseded(f"Debian {suite} no longer has RabbitMQ {version}")
     run([*apt, "install", "--download-only", f"rabbitmq-server={package}"], version)
     for archive in sorted(glob.glob(f"{work}/archives/*.deb")):
         run(["dpkg", "-x", archive, f"{work}/root"], version)
@@ -128,7 +161,8 @@ def run(command, version):
     done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     if done.returncode:
         reasons = [line for line in done.stdout.splitlines() if line.startswith(("E:", "dpkg"))] or [done.stdout[-300:]]
-        raise Missing(f"RabbitMQ {version} cannot be installed: {reasons[0]}")
+        raise DownloadFailed(f"RabbitMQ {version} cannot be installed: {reasons[0]}")
+    return done.stdout
 
 
 def main():
@@ -140,7 +174,6 @@ def main():
         os.execv(command[0], command)
     if verb not in ("install", "find") or not set(versions) <= set(VERSIONS):
         sys.exit(__doc__)
-    missing = False
     for version in versions:
         try:
             try:
@@ -153,8 +186,7 @@ def main():
             print(version, release.folder, flush=True)
         except Missing as reason:
             print(reason, file=sys.stderr, flush=True)
-            missing = True
-    sys.exit(1 if missing else 0)
+            sys.exit(SUPERSEDED_STATUS if isinstance(reason, Superseded) else 1)
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""The processor time of a release build, for each of Warren's own modules and for everything else.
+"""The processor time of the first build, for each of Warren's own modules and for everything else.
 
     python3 Tests/Tools/Benchmarks/scripts/build_time.py [CHECKOUT]
 
