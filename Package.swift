@@ -199,7 +199,7 @@ let tests: [Target] = [
             "AMQP", "AMQPClient", "AMQPServer", "Audit", "DrillModel", "Engine", "LocalCluster", "ManagementClient",
             "ManagementModel", "TestSupport",
         ]),
-    test("Insight/DiagnosisTests", ["Diagnosis", "ManagementModel"], exclude: ["Recordings"]),
+    test("Insight/DiagnosisTests", ["Diagnosis", "ManagementModel", "Recording"], exclude: ["Recordings"]),
     test("Insight/MonitorTests", ["Basics", "Diagnosis", "DrillModel", "ManagementModel", "Monitor", "TestSupport"]),
     test(
         "Lab/DrillsTests",

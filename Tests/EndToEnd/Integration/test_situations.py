@@ -3,8 +3,8 @@
 With WARREN_UPDATE_RECORDINGS=1, what the check has read becomes the fixtures in Tests/Insight/DiagnosisTests/Recordings.
 """
 import contextlib
+import gzip
 import json
-import lzma
 import os
 import subprocess
 import sys
@@ -69,7 +69,7 @@ def save(name, situations, readings):
     expected = [{"name": each["name"], "kind": KINDS.get(each["name"]), "objects": each["objects"]} for each in situations]
     steps = [compact(json.loads(line)) for line in readings.read_text().splitlines()]
     text = "".join(json.dumps(line, sort_keys=True, separators=(",", ":")) + "\n" for line in [expected, *steps])
-    (HERE.parents[1] / f"Insight/DiagnosisTests/Recordings/{name}.jsonl.xz").write_bytes(lzma.compress(text.encode(), preset=9 | lzma.PRESET_EXTREME))
+    (HERE.parents[1] / f"Insight/DiagnosisTests/Recordings/{name}.jsonl.gz").write_bytes(gzip.compress(text.encode(), mtime=0))
 
 
 def check(name, binary, broker, folder, programs, after, seconds):

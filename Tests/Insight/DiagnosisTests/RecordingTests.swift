@@ -2,6 +2,8 @@ import Foundation
 import Testing
 import WarrenDiagnosis
 
+@testable import WarrenRecording
+
 /// What a diagnosis must say of one application. `Tests/EndToEnd/Integration/test_situations.py` writes the recordings.
 private struct Expectation: Decodable {
     struct Object: Decodable {
@@ -30,17 +32,11 @@ private struct Expectation: Decodable {
 }
 
 private func lines(ofRecording name: String) throws -> [Data] {
-    let (process, pipe) = (Process(), Pipe())
-    let file = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "Recordings/\(name).jsonl.xz")
-    (process.executableURL, process.arguments) = (
-        URL(filePath: "/usr/bin/env"), ["xz", "-dc", file.path(percentEncoded: false)]
-    )
-    process.standardOutput = pipe
-    try process.run()
-    defer { process.waitUntilExit() }
-    return try Array(pipe.fileHandleForReading.readToEnd() ?? Data()).split(separator: UInt8(ascii: "\n")).map {
-        Data($0)
-    }
+    let file = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "Recordings/\(name).jsonl.gz")
+    var lines: [Data] = []
+    let isCutOff = try Recording.readLines(file.path(percentEncoded: false)) { lines.append($0) }
+    try #require(!isCutOff)
+    return lines
 }
 
 @Test(
