@@ -18,7 +18,7 @@ struct FixTests {
         try await broker.stop()
     }
 
-    private func changes(of rule: Rule, in plot: TestVhost) async throws -> [Change] {
+    private func changes(of rule: Rule, in plot: TestVhost) async throws -> [FixStep] {
         try #require(AuditReport(try await BrokerSnapshot.read(plot.endpoint)).findings.first { $0.rule == rule })
             .changes
     }

@@ -15,7 +15,7 @@ package struct Finding: Hashable, Sendable {
     /// The change that closes the path, in words.
     package let remedy: String
     /// The same as requests to the broker; empty if a client must change, or the broker has no such request.
-    package var changes: [Change] = []
+    package var changes: [FixStep] = []
     /// The queues whose grades it lowers.
     package var queues: [QueueID] = []
 

@@ -4,7 +4,7 @@ extension PolicyIndex {
     /// The change that gives one queue or exchange more settings, and leaves all others as they are.
     func adding(
         _ settings: [String: JSONValue], to id: ObjectID, among kind: String, whosePolicyIs old: String?
-    ) -> Change {
+    ) -> FixStep {
         let name = "audit.\(kind == "queues" ? "queue" : "exchange").\(id.name)"
         let top = topPriority[id.vhost.exact] ?? 0
         let policy = PolicyInfo(

@@ -18,7 +18,7 @@ extension Auditor {
 
     private func finding(
         _ rule: Rule, _ severity: Severity, _ exchange: ExchangeInfo, behind: [Path.Step], loss: String, remedy: String,
-        changes: [Change] = [], queues: [QueueID] = []
+        changes: [FixStep] = [], queues: [QueueID] = []
     ) -> Finding {
         let first = Path.Step(.exchange, exchange.name, isWeak: !behind.contains(where: \.isWeak))
         return Finding(

@@ -143,7 +143,7 @@ extension Auditor {
 
     /// The changes that give a queue the dead-letter exchange of a losing policy, or else a dead-letter queue of its own, to
     /// which the default exchange leads.
-    func addingDeadLetters(to queue: QueueFacts) -> [Change] {
+    func addingDeadLetters(to queue: QueueFacts) -> [FixStep] {
         if let loser = losingPolicy(of: queue) { return setting(loser.definition, of: queue) }
         guard !queue.declares("dead-letter-routing-key") else { return [] }
         let target = QueueID(vhost: queue.id.vhost, name: queue.name + ".dead-letters")

@@ -36,7 +36,8 @@ extension Auditor {
         let canGrow = queue.kind == .quorum && survey.broker.changesReplicas && missing.isEmpty
         let wanted = max(0, Self.safeMembers - count)
         let growing =
-            canGrow && free.count >= wanted ? free.prefix(wanted).map { Change.addMember(queue.id, node: $0.name) } : []
+            canGrow && free.count >= wanted
+            ? free.prefix(wanted).map { FixStep.addMember(queue.id, node: $0.name) } : []
         let grow =
             "Give it three members on three nodes (rabbitmq-\(queue.kind == .quorum ? "queues add_member" : "streams add_replica"))."
         if count == 1 {

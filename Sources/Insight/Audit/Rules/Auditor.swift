@@ -70,7 +70,7 @@ struct Auditor {
     /// A finding about a queue. The queue itself is the weak step, unless steps `behind` it are given.
     func finding(
         _ rule: Rule, _ severity: Severity, _ queue: QueueFacts, behind: [Path.Step]? = nil, loss: String,
-        remedy: String, changes: @autoclosure () -> [Change] = []
+        remedy: String, changes: @autoclosure () -> [FixStep] = []
     ) -> Finding {
         let count = consumers[queue.id]?.count ?? 0
         let end =
@@ -89,13 +89,13 @@ struct Auditor {
     }
 
     /// The changes of a fix; none for a file, and none if the broker would refuse one and leave the fix half made.
-    func offered(_ changes: @autoclosure () -> [Change]) -> [Change] {
+    func offered(_ changes: @autoclosure () -> [FixStep]) -> [FixStep] {
         guard survey.isLive else { return [] }
         let changes = changes()
         return changes.allSatisfy(isAccepted) ? changes : []
     }
 
-    private func isAccepted(_ change: Change) -> Bool {
+    private func isAccepted(_ change: FixStep) -> Bool {
         func canName(_ names: String...) -> Bool {
             names.allSatisfy {
                 $0.utf8.count <= 255 && $0.amqpProblem == nil && (survey.broker.isEmbedded || $0.urlProblem == nil)
@@ -123,18 +123,18 @@ struct Auditor {
     }
 
     /// The change that gives one queue more settings; none if the broker has no policies.
-    func setting(_ settings: [String: JSONValue], of queue: QueueFacts) -> [Change] {
+    func setting(_ settings: [String: JSONValue], of queue: QueueFacts) -> [FixStep] {
         guard survey.broker.hasPolicies else { return [] }
         return [policies.adding(settings, to: queue.id, among: "queues", whosePolicyIs: queue.info.policy)]
     }
 
     /// The declaration of a queue that keeps what would be lost, as safely as this broker can; none if it exists.
-    func keeper(_ id: QueueID) -> [Change] {
+    func keeper(_ id: QueueID) -> [FixStep] {
         guard queuesByID[id] == nil else { return [] }
         let isQuorum = survey.broker.queueTypes.contains(.quorum)
         var arguments: [String: JSONValue] = isQuorum ? ["x-queue-type": "quorum"] : [:]
         if survey.broker.isRabbitMQ4 { arguments["x-delivery-limit"] = -1 }
-        let declaration = Change.declareQueue(id, arguments: arguments)
+        let declaration = FixStep.declareQueue(id, arguments: arguments)
         // Its name may match the very policy that causes the loss. A policy of its own, which does nothing, comes first.
         guard policies.matching(id, isQuorum ? .quorumQueue : .classicQueue) != nil else {
             return [declaration]
@@ -145,7 +145,7 @@ struct Auditor {
     }
 
     /// The changes that bind a new queue to an exchange.
-    func keeper(named name: String, behind exchange: ObjectID, key: String = "") -> [Change] {
+    func keeper(named name: String, behind exchange: ObjectID, key: String = "") -> [FixStep] {
         keeper(QueueID(vhost: exchange.vhost, name: name))
             + [.bind(BindingInfo(vhost: exchange.vhost, source: exchange.name, destination: name, routingKey: key))]
     }

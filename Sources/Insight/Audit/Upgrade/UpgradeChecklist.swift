@@ -32,7 +32,7 @@ package struct UpgradeChecklist: Sendable {
         case convert
         /// The policy without its mirroring keys. If it has no other key, it is cleared.
         case replacePolicy(PolicyInfo)
-        case changes([Change])
+        case changes([FixStep])
     }
 
     /// The broker's address, and its product with the versions of its nodes.

@@ -202,7 +202,7 @@ struct UpgradeFinder {
         let (routes, sources) = auditor.deadLetterGraph
         return auditor.queues.filter { $0.kind == .quorum && !$0.has("delivery-limit") }.map { queue in
             var item = Item(rule: .deliveryLimit, kind: .queue, id: queue.id)
-            let changes: [Change]
+            let changes: [FixStep]
             if let exchange = queue.deadLetterExchange {
                 let deadEnd = auditor.deadEnd(of: queue, routes: routes[queue.id] ?? [])
                 item.detail =

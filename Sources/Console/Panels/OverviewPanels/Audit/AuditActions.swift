@@ -40,7 +40,7 @@ extension Mutation {
     }
 
     /// Makes the changes that a rule asks for, in their order.
-    static func fix(_ rule: String, of title: String, _ target: ObjectID, by changes: [Change]) -> Mutation {
+    static func fix(_ rule: String, of title: String, _ target: ObjectID, by changes: [FixStep]) -> Mutation {
         @Sendable func check(_ endpoint: any Inspecting) async throws(EndpointError) {
             for change in changes { try await change.checkCurrent(at: endpoint) }
         }

@@ -1,7 +1,7 @@
 package import WarrenManagementModel
 
 /// A request to the broker that closes a path. None of them deletes a message.
-package enum Change: Hashable, Sendable {
+package enum FixStep: Hashable, Sendable {
     /// Declares a durable queue with these arguments.
     case declareQueue(QueueID, arguments: [String: JSONValue])
     /// Declares a durable fanout exchange.
