@@ -31,6 +31,15 @@ private func delay(_ seconds: Int, to queue: String) -> Fields {
     deadLetters(to: queue).merging(["x-message-ttl": .integer(seconds * 1_000)]) { $1 }
 }
 
+/// A running shovel that consumes `outbox`.
+private func shovel(_ destination: Fields) throws -> Reading {
+    let fields: Fields = [
+        "vhost": "/", "name": "bridge", "state": "running", "src_uri": "amqp://", "src_queue": "outbox",
+        "dest_uri": "amqp://",
+    ]
+    return .shovels([try ShovelInfo(fields: fields.merging(destination) { $1 })])
+}
+
 private let consumers: [Situation] = [
     Situation(
         "a work queue with a TTL loses its worker", "warning no-consumer orders",
@@ -382,6 +391,41 @@ private let surroundings: [Situation] = [
     ) {
         let state: Fields = $1 % 20 == 0 ? ["state": "terminated", "reason": "econnrefused"] : ["state": "starting"]
         $0.readings = [.shovels([try ShovelInfo(fields: state.merging(["vhost": "/", "name": "bridge"]) { $1 })])]
+    },
+    Situation(
+        "a shovel publishes to an exchange without bindings", "critical shovel-without-target bridge",
+        saying: "drops every message"
+    ) {
+        $0.exchange("events")
+        $0.readings = [try shovel(["dest_exchange": "events", "forwarded": .integer($1)])]
+    },
+    Situation("a local shovel has lost its queue", "warning shovel-without-target bridge", saying: "is stuck") {
+        $0.readings = [try shovel(["dest_queue": "gone", "pending": .integer($1)])]
+    },
+    Situation("a shovel publishes to a queue on another broker") {
+        $0.readings = [try shovel(["dest_queue": "remote", "dest_uri": "amqp://lyon", "forwarded": .integer($1)])]
+    },
+    Situation("the target of a shovel is full", "warning forwarding-refused inbox", saying: "shovel bridge resends") {
+        $0.consumed("outbox", unacked: 1, redelivered: $1 * 100)
+        $0.queue("inbox", ["x-max-length": 5, "x-overflow": "reject-publish"], ready: 5, unread: $1 * 100)
+        $0.readings = [try shovel(["dest_queue": "inbox"])]
+    },
+    Situation(
+        "a shovel's loop reaches the delivery limit", "critical forwarding-refused inbox",
+        saying: "until they are dropped", on: "4.2.5"
+    ) {
+        $0.consumed("outbox", ["x-queue-type": "quorum"], rejected: $1, redelivered: $1 * 20)
+        $0.queue("inbox", ["x-max-length": 5, "x-overflow": "reject-publish"], ready: 5, unread: $1 * 21)
+        $0.readings = [try shovel(["dest_queue": "inbox"])]
+    },
+    Situation("the target of a link is full", "warning forwarding-refused inbox", saying: "fill archive with copies") {
+        $0.queue("inbox", ["x-max-length": 5, "x-overflow": "reject-publish"], ready: 5, unread: $1 * 100)
+        $0.queue("archive", ready: $1 * 100)
+        $0.exchange("events", "fanout", to: ["inbox", "archive"])
+        let link: Fields = [
+            "vhost": "/", "upstream": "lyon", "type": "exchange", "exchange": "events", "status": "running",
+        ]
+        $0.readings = [.federationLinks([try FederationLink(fields: link)])]
     },
     Situation("a federation link is down", "warning federation-down lyon", minutes: 1) { scene, _ in
         let link = try FederationLink(fields: [

@@ -97,6 +97,8 @@ extension Problem {
         case unfinishedConversion = "unfinished-conversion"
         case shovelStopped = "shovel-stopped"
         case federationDown = "federation-down"
+        case shovelWithoutTarget = "shovel-without-target"
+        case forwardingRefused = "forwarding-refused"
         case connectionLeak = "connection-leak"
         case queueLeak = "queue-leak"
         case channelLeak = "channel-leak"
@@ -136,6 +138,8 @@ extension Problem {
             case .unfinishedConversion: UnfinishedConversion.self
             case .shovelStopped: ShovelStopped.self
             case .federationDown: FederationDown.self
+            case .shovelWithoutTarget: ShovelWithoutTarget.self
+            case .forwardingRefused: ForwardingRefused.self
             case .connectionLeak: ConnectionLeak.self
             case .queueLeak: QueueLeak.self
             case .channelLeak: ChannelLeak.self

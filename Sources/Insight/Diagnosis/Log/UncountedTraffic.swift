@@ -65,11 +65,8 @@ package struct UncountedTraffic: Hashable, Sendable, Codable {
         for vhost in vhostsByProtocol.mqtt {
             add(.unknown, into: reached(from: "amq.topic", key: nil, in: vhost).queues)
         }
-        for (shovel, _) in facts.observed.shovels.values where shovel.definition?["dest-protocol"] == "local" {
-            let end = shovel.destination
-            add(
-                .unknown, into: reached(from: end.exchange ?? "", key: end.queue ?? end.key, in: shovel.id.vhost).queues
-            )
+        for shovel in facts.observed.shovels.values.map(\.forwarder) where shovel.destinationProtocol == "local" {
+            add(.unknown, into: facts.targets(of: shovel) ?? [])
         }
         for (id, record) in facts.observed.queues {
             if record.type == .stream, vhostsByProtocol.stream.contains(id.vhost) {

@@ -51,7 +51,7 @@ struct Observations: Sendable {
     private(set) var devices: [ObjectID: (info: ConnectionInfo, connectedAt: Timeline<Int>)] = [:]
     private(set) var turnover: [ExactName: Turnover] = [:]
     private(set) var limits: (vhosts: [LimitInfo], users: [LimitInfo]) = ([], [])
-    private(set) var shovels: [ObjectID: (info: ShovelInfo, ran: Timeline<Bool>)] = [:]
+    private(set) var shovels: [ObjectID: ShovelRecord] = [:]
     private(set) var federationLinks: [[String]: (info: FederationLink, ran: Timeline<Bool>)] = [:]
     private(set) var streamReaders: [[String]: (info: StreamReader, lag: Timeline<Int>)] = [:]
     /// Only those with a name, whose messages the broker deduplicates.
@@ -97,8 +97,10 @@ struct Observations: Sendable {
         case .connections(let list): record(list, at: now)
         case .limits(let vhosts, let users): limits = (vhosts, users)
         case .shovels(let list):
-            Self.replace(&shovels, by: list, key: \.id, new: { ($0, Timeline()) }) {
+            Self.replace(&shovels, by: list, key: \.id, new: { ShovelRecord(info: $0, forwarder: Forwarder($0)) }) {
                 $0.info = $1
+                $0.forwarder = Forwarder($1)
+                $0.forwarded.append($1.forwarded.asCount, at: now)
                 $0.ran.append($1.state == "running" || $1.state == "flow", at: now)
             }
         case .federationLinks(let list):
@@ -266,6 +268,15 @@ struct Observations: Sendable {
             }
         }
     }
+}
+
+/// The latest report of a shovel, and its past.
+struct ShovelRecord {
+    var info: ShovelInfo
+    var forwarder: Forwarder
+    var ran = Timeline<Bool>()
+    /// Stays at 0 where the broker does not count it.
+    var forwarded = Timeline<Int>()
 }
 
 extension ShovelInfo {

@@ -11,14 +11,17 @@ struct QueuePath: Sendable {
     private let topology: VhostTopology
     /// The channels that publish to an exchange, where the broker reports them.
     private let publishers: [ExactName: [ChannelDetails]]
+    private let forwarders: Forwarders
     /// The exchanges that lead to the queue, the nearest first.
     private(set) var sources: [String] = []
 
     init(
         of name: String, in topology: VhostTopology, publishers: [ExactName: [ChannelDetails]] = [:],
-        consumers: [ConsumerInfo] = []
+        consumers: [ConsumerInfo] = [], forwarders: Forwarders = Forwarders()
     ) {
-        (self.topology, self.publishers) = (topology, publishers)
+        self.topology = topology
+        self.publishers = publishers
+        self.forwarders = forwarders
         addSources(of: name, isQueue: true, depth: 0, above: [])
         for source in topology.deadLetterSources(of: name).prefix(Self.maxBranches) {
             add("← dead letters of \(source)\(delay(in: source))", opens: source, isQueue: true)
@@ -29,7 +32,16 @@ struct QueuePath: Sendable {
                 .row("  No publishers are reported. RabbitMQ reports them only with rates_mode = detailed.", .dim, nil))
         }
         add("→ consumer", consumers.compactMap(\.channelDetails), depth: 0)
+        for forwarder in forwarders.all.filter({ $0.consumes(QueueID(vhost: topology.vhost, name: name)) }).prefix(
+            Self.maxBranches)
+        {
+            add("→", forwarder, "to", forwarder.destination, depth: 0)
+        }
         addFailures(of: name, depth: 0, above: [name])
+        if !forwarders.isReadable {
+            lines.append(
+                .row("  Shovels and federation links are not shown: they require the monitoring tag.", .dim, nil))
+        }
     }
 
     private mutating func add(
@@ -40,6 +52,19 @@ struct QueuePath: Sendable {
             .row(
                 String(repeating: "  ", count: depth) + text, role,
                 ObjectDetail.Link(opens: isQueue ? .queue(id) : .exchange(id))))
+    }
+
+    private mutating func add(
+        _ arrow: String, _ forwarder: Forwarder, _ direction: String, _ end: Forwarder.End?, depth: Int
+    ) {
+        let name = (forwarder.kind == .shovel ? "shovel " : "federation upstream ") + forwarder.id.name
+        let state = forwarder.isConnected == false ? ", not running" : ""
+        let link = end.flatMap { end -> ObjectDetail.Link? in
+            guard end.isLocal else { return nil }
+            return ObjectDetail.Link(opens: end.isQueue ? .queue(end.id) : .exchange(end.id))
+        }
+        let text = "\(arrow) \(name), \(direction) \(end?.title ?? "an unknown end")\(state)"
+        lines.append(.row(String(repeating: "  ", count: depth) + text, state.isEmpty ? .text : .warning, link))
     }
 
     private func delay(in queue: String) -> String {
@@ -59,6 +84,12 @@ struct QueuePath: Sendable {
     }
 
     private mutating func addSources(of name: String, isQueue: Bool, depth: Int, above: [String]) {
+        let feeding = forwarders.all.filter {
+            $0.publishes(to: ObjectID(vhost: topology.vhost, name: name), isQueue: isQueue)
+        }
+        for forwarder in feeding.prefix(Self.maxBranches) {
+            add("←", forwarder, "from", forwarder.source, depth: depth)
+        }
         let bindings = topology.bindings(to: name, isQueue: isQueue)
         for binding in bindings.prefix(depth == 0 ? Self.maxBranches : 3) where !above.contains(binding.source) {
             add(
@@ -117,7 +148,9 @@ struct ReadPath: Request {
             publishers[name.exact] = try await (endpoint as? any PublisherListing)?.publishers(
                 to: ObjectID(vhost: queue.vhost, name: name))
         }
-        return QueuePath(of: queue.name, in: topology, publishers: publishers, consumers: consumers)
+        return QueuePath(
+            of: queue.name, in: topology, publishers: publishers, consumers: consumers,
+            forwarders: try await .read(at: endpoint))
     }
 
     func send(_ context: BrokerServices) {

@@ -1,5 +1,6 @@
 import WarrenBasics
 import WarrenManagementModel
+import WarrenTopology
 
 /// A shovel moves nothing.
 struct ShovelStopped: Rule {
@@ -15,14 +16,14 @@ struct ShovelStopped: Rule {
     let pending: Int?
 
     static func find(in facts: Facts) -> [Finding] {
-        facts.observed.shovels.values.compactMap { shovel, ran in
+        facts.observed.shovels.values.compactMap { record in
+            let shovel = record.info
             // A shovel that cannot connect is started again and again, so all states but "running" count as one.
-            let stopped = ran.duration { !$0 }
+            let stopped = record.ran.duration { !$0 }
             guard stopped >= facts.lag, shovel.state != "paused" else { return nil }
-            let (id, subject) = (shovel.id, BrokerObject(.shovel, shovel.name, in: shovel.id.vhost))
-            let queues = [shovel.source.queue, shovel.destination.queue].compactMap {
-                $0.map { QueueID(vhost: id.vhost, name: $0) }
-            }
+            let subject = record.forwarder.object
+            let ends = [record.forwarder.source, record.forwarder.destination].compactMap { $0 }
+            let queues = ends.filter { $0.isLocal && $0.isQueue }.map(\.id)
             let earlier = facts.problem(kind, of: subject)?.cause as? Self
             return Self(state: shovel.state, reason: shovel.reason ?? earlier?.reason, pending: shovel.pending)
                 .finding(

@@ -1,0 +1,26 @@
+import WarrenManagementModel
+import WarrenTopology
+
+extension Facts {
+    /// The shovels and federation links that are running.
+    var connectedForwarders: [Forwarder] {
+        let all = observed.shovels.values.map(\.forwarder) + observed.federationLinks.values.map { Forwarder($0.info) }
+        return all.filter { $0.isConnected == true }.sorted { $0.id < $1.id }
+    }
+
+    /// The queues that a forwarder's messages may reach; nil if they cannot be known.
+    func targets(of forwarder: Forwarder) -> [QueueID]? {
+        guard let vhost = forwarder.destination?.id.vhost, let route = routing?.route(of: forwarder), route.isComplete
+        else { return nil }
+        return route.queues.map { QueueID(vhost: vhost, name: $0.wrappedValue) }
+    }
+
+    /// The queue that a forwarder consumes; nil if it is not known to be on this broker.
+    func source(of forwarder: Forwarder) -> QueueFacts? {
+        observed.queues.keys.first(where: forwarder.consumes).flatMap(queue)
+    }
+}
+
+extension Forwarder {
+    var object: BrokerObject { BrokerObject(kind == .shovel ? .shovel : .upstream, id.name, in: id.vhost) }
+}

@@ -1,0 +1,158 @@
+import Foundation
+package import WarrenManagementModel
+
+/// A shovel or a federation link: a client inside the broker that consumes at one end and publishes at the other.
+package struct Forwarder: Hashable, Sendable {
+    package enum Kind: Sendable { case shovel, exchangeLink, queueLink }
+
+    /// The queue or exchange at one end.
+    package struct End: Hashable, Sendable {
+        /// The host in its URI; nil if the URI has none, which means this broker. A host may be this broker too, but the
+        /// management API cannot tell.
+        package var host: String?
+        package var id: ObjectID
+        package var isQueue: Bool
+        /// The routing key that goes with an exchange; nil if each message keeps its own.
+        package var key: String?
+
+        /// Whether it is known to be on this broker.
+        package var isLocal: Bool { host == nil }
+
+        /// For example "queue orders" or "exchange events on mq.example".
+        package var title: String { "\(isQueue ? "queue" : "exchange") \(id.name)" + (host.map { " on \($0)" } ?? "") }
+    }
+
+    package let kind: Kind
+    /// The shovel, or the upstream of the link. A static shovel has no vhost.
+    package let id: ObjectID
+    /// See ``FederationLink/identity``; nil unless it is a link that the broker lists.
+    package private(set) var linkIdentity: ObjectID?
+    /// An end is nil if the broker does not report it.
+    package let source: End?
+    package let destination: End?
+    /// Whether it is connected at both ends; nil if its state is not known.
+    package let isConnected: Bool?
+    /// The value of its parameter, without passwords; nil if the user may not read it.
+    private let definition: [String: JSONValue]?
+
+    package init(_ shovel: ShovelInfo) {
+        kind = .shovel
+        id = ObjectID(vhost: shovel.vhost ?? "", name: shovel.name)
+        source = End(shovel.source)
+        destination = End(shovel.destination)
+        isConnected = shovel.state.map(["running", "flow", "blocked"].contains)
+        definition = shovel.definition
+    }
+
+    /// `upstream` is the value of the upstream's parameter.
+    package init(_ link: FederationLink, upstream: [String: JSONValue]? = nil) {
+        let isQueue = link.type == "queue"
+        kind = isQueue ? .queueLink : .exchangeLink
+        id = ObjectID(vhost: link.vhost, name: link.upstream)
+        source = link.uri.flatMap {
+            End(link.upstreamResource ?? link.resource, isQueue: isQueue, at: $0, defaultVhost: link.vhost)
+        }
+        destination = End(id: ObjectID(vhost: link.vhost, name: link.resource), isQueue: isQueue)
+        linkIdentity = link.identity
+        isConnected = link.status.map { $0 == "running" }
+        definition = upstream
+    }
+
+    /// The link that a policy gives an exchange, for a broker that does not list its links.
+    init(federating exchange: ObjectID, from name: String, upstream: [String: JSONValue]?) {
+        kind = .exchangeLink
+        id = ObjectID(vhost: exchange.vhost, name: name)
+        source = nil
+        destination = End(id: exchange, isQueue: false)
+        isConnected = nil
+        definition = upstream
+    }
+
+    /// For example "shovel bridge" or "federation link from lyon to exchange events".
+    package var title: String {
+        kind == .shovel ? "shovel \(id.name)" : "federation link from \(id.name) to \(destination?.title ?? "")"
+    }
+
+    /// "on-confirm", "on-publish" or "no-ack"; nil if its definition is not known.
+    package var ackMode: String? { definition.map { $0["ack-mode"]?.stringValue ?? "on-confirm" } }
+
+    /// The protocol with which a shovel publishes: "amqp091", "amqp10" or "local". Nil if its definition is not known.
+    package var destinationProtocol: String? { definition.map { $0["dest-protocol"]?.stringValue ?? "amqp091" } }
+
+    /// Whether the messages that wait for it are deleted when it stops in good order; nil if that is not known.
+    ///
+    /// Whatever reads from an exchange collects the messages in a queue of its own. A shovel's queue is exclusive, and a link
+    /// deletes its queue unless the upstream says otherwise (RabbitMQ, "Federation Reference": `resource-cleanup-mode`).
+    package var deletesBacklog: Bool? {
+        switch kind {
+        case .shovel: source.map { !$0.isQueue }
+        case .queueLink: false
+        case .exchangeLink: definition.map { $0["resource-cleanup-mode"] != "never" }
+        }
+    }
+
+    /// Whether it is known to publish directly to a queue or an exchange of this broker.
+    package func publishes(to id: ObjectID, isQueue: Bool) -> Bool {
+        destination.map { $0.isLocal && $0.id == id && $0.isQueue == isQueue } ?? false
+    }
+
+    /// Whether it is known to consume a queue of this broker.
+    package func consumes(_ queue: QueueID) -> Bool {
+        guard let source, source.isLocal else { return false }
+        if source.isQueue { return source.id == queue }
+        guard kind == .exchangeLink, let exchange = destination?.id, queue.vhost === source.id.vhost else {
+            return false
+        }
+        // RabbitMQ names the queue after both exchanges, with the cluster's name between them.
+        return queue.name.hasPrefix("federation: \(source.id.name) -> ") && queue.name.hasSuffix(":\(exchange.name)")
+    }
+}
+
+extension Forwarder.End {
+    fileprivate init?(_ name: String, isQueue: Bool, at uri: String, defaultVhost: String) {
+        // Several URIs are the nodes of one cluster.
+        guard let parts = uri.prefixMatch(of: #/\w+://(?:[^/]*@)?(?<host>[^/?,]*)(?:/(?<vhost>[^?,]+))?/#) else {
+            return nil
+        }
+        let vhost = parts.vhost?.removingPercentEncoding ?? defaultVhost
+        self.init(
+            host: parts.host.isEmpty ? nil : String(parts.host), id: ObjectID(vhost: vhost, name: name),
+            isQueue: isQueue)
+    }
+
+    fileprivate init?(_ end: ShovelInfo.End) {
+        var end = end
+        // RabbitMQ, "AMQP 1.0": /queues/NAME, /exchanges/NAME or /exchanges/NAME/KEY.
+        let address = (end.address ?? "").split(separator: "/").compactMap(\.removingPercentEncoding)
+        if address.count == 2, address[0] == "queues" { end.queue = address[1] }
+        if address.count >= 2, address[0] == "exchanges" {
+            end.exchange = address[1]
+            end.key = address.dropFirst(2).first
+        }
+        if end.exchange == "", end.queue == nil { end.queue = end.key }
+        guard let name = end.queue ?? end.exchange, let uri = end.uri else { return nil }
+        // Unlike a link, a shovel does not default to its own vhost (findings/shovel-uri-ignores-its-vhost.sh).
+        self.init(name, isQueue: end.queue != nil, at: uri, defaultVhost: "/")
+        key = isQueue ? nil : end.key
+    }
+}
+
+extension FederationLink {
+    /// A link has no name, so its ends identify it. They stay the same when the link moves to another node.
+    package var identity: ObjectID {
+        let other = upstreamResource.flatMap { $0 == resource ? nil : " (\($0))" } ?? ""
+        return ObjectID(vhost: vhost, name: "\(type) \(resource) from \(upstream)\(other)")
+    }
+}
+
+extension RoutingTable {
+    /// The queues that a forwarder's messages reach. Nil if its destination is on another broker, is a missing exchange, or is
+    /// in a vhost that this table does not have.
+    package func route(of forwarder: Forwarder) -> Route? {
+        guard let end = forwarder.destination, end.isLocal else { return nil }
+        let exchange = end.isQueue ? ObjectID(vhost: end.id.vhost, name: "") : end.id
+        let key = end.isQueue ? end.id.name : end.key
+        guard exchanges[exchange] != nil else { return nil }
+        return route(from: exchange, keys: key.map { [Array($0.utf8)] })
+    }
+}

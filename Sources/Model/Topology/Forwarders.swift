@@ -1,0 +1,103 @@
+import WarrenBasics
+package import WarrenManagementModel
+
+/// The shovels and federation links of all vhosts, as far as the user may read them. Their ends can be in any vhost.
+package struct Forwarders: Sendable {
+    /// The components of the parameters that define them.
+    package static let shovelComponent = "shovel"
+    package static let upstreamComponent = "federation-upstream"
+    package static let upstreamSetComponent = "federation-upstream-set"
+
+    package private(set) var shovels: [Forwarder]
+    /// Nil if the broker does not list them. ``links(of:policy:)`` then derives them from a policy.
+    package private(set) var links: [Forwarder]?
+    /// False if the user may read neither their states nor their definitions.
+    package private(set) var isReadable = true
+    /// With their passwords, so that a change of one can be detected.
+    private var parameters: [ParameterInfo]
+
+    /// Joins the reports of the nodes with the parameters. Without `shovels`, these come from the parameters alone.
+    package init(shovels: [ShovelInfo]? = nil, links: [FederationLink]? = nil, parameters: [ParameterInfo] = []) {
+        let defined = parameters.filter { $0.component == Self.shovelComponent }
+        self.parameters = parameters
+        self.shovels = (shovels ?? ShovelInfo.list(reports: [], parameters: defined)).map { Forwarder($0) }
+        self.links = links?.map { Forwarder($0, upstream: upstream(ObjectID(vhost: $0.vhost, name: $0.upstream))) }
+    }
+
+    /// - Throws: Only if the broker does not answer. A missing plugin or tag leaves a part out.
+    package static func read(at endpoint: any Inspecting) async throws(EndpointError) -> Forwarders {
+        guard try await endpoint.capabilities().forwardsMessages, let plugins = endpoint as? any Forwarding else {
+            return Forwarders(links: [])
+        }
+        var refusals: [EndpointError] = []
+        func optional<Value>(_ read: () async throws(EndpointError) -> Value?) async throws(EndpointError) -> Value? {
+            do throws(EndpointError) {
+                return try await read()
+            } catch let error where error.isRefusal {
+                refusals.append(error)
+                return nil
+            }
+        }
+        let shovels = try await optional { () throws(EndpointError) in try await plugins.shovels() }
+        let links = try await optional { () throws(EndpointError) in try await plugins.federationLinks() }
+        let lacksTag = refusals.contains { if case .forbidden = $0 { true } else { false } }
+        let parameters = try await optional { () throws(EndpointError) in
+            try await (endpoint as? any Configuring)?.runtimeParameters(vhost: nil)
+        }
+        var found = Forwarders(shovels: shovels, links: links, parameters: parameters ?? [])
+        found.isReadable = parameters != nil || !lacksTag
+        return found
+    }
+
+    /// The shovels, and the links that the broker lists.
+    package var all: [Forwarder] { shovels + (links ?? []) }
+
+    /// The stored value of a parameter, which may hold passwords.
+    package func value(of component: String, _ id: ObjectID) -> JSONValue? {
+        parameters.first { $0.component == component && $0.vhost === id.vhost && $0.name === id.name }?.value
+    }
+
+    /// Sets a parameter, or clears it if its value is null.
+    package mutating func apply(_ parameter: ParameterInfo) {
+        parameters.removeAll {
+            $0.component == parameter.component && $0.vhost === parameter.vhost && $0.name === parameter.name
+        }
+        let stored = parameter.value == .null ? [] : [parameter]
+        parameters += stored
+        guard parameter.component == Self.shovelComponent else { return }
+        shovels.removeAll { $0.id.vhost === parameter.vhost && $0.id.name === parameter.name }
+        shovels += Forwarders(parameters: stored).shovels
+    }
+
+    /// The same without the listed links, so that the links follow from whatever the policies are.
+    package var withDerivedLinks: Forwarders {
+        var copy = self
+        copy.links = nil
+        return copy
+    }
+
+    /// The links of an exchange. `policy` is the definition of its policy.
+    package func links(of exchange: ObjectID, policy: [String: JSONValue]) -> [Forwarder] {
+        if let links { return links.filter { $0.kind == .exchangeLink && $0.destination?.id == exchange } }
+        return upstreams(namedBy: policy, in: exchange.vhost).map { name in
+            Forwarder(federating: exchange, from: name, upstream: upstream(ObjectID(vhost: exchange.vhost, name: name)))
+        }
+    }
+
+    private func upstream(_ id: ObjectID) -> [String: JSONValue]? {
+        guard case .object(let fields)? = value(of: Self.upstreamComponent, id)?.hidingPasswords else { return nil }
+        return fields
+    }
+
+    /// A pattern is taken to match every upstream.
+    private func upstreams(namedBy policy: [String: JSONValue], in vhost: String) -> [String] {
+        if let name = policy[Self.upstreamComponent]?.stringValue { return [name] }
+        guard let set = (policy[Self.upstreamSetComponent] ?? policy["federation-upstream-pattern"])?.stringValue else {
+            return []
+        }
+        guard case .array(let members)? = value(of: Self.upstreamSetComponent, ObjectID(vhost: vhost, name: set)) else {
+            return parameters.filter { $0.component == Self.upstreamComponent && $0.vhost === vhost }.map(\.name)
+        }
+        return members.compactMap { if case .object(let fields) = $0 { fields["upstream"]?.stringValue } else { nil } }
+    }
+}
