@@ -50,7 +50,8 @@ let console: [Target] = [
         "Console/Panels/OverviewPanels",
         ["Audit", "Changes", "ClientPanels", "ClusterPanels", "DrillModel", "Recording", "Reports"], flags: small + hot),
     module(
-        "Console/Panels/AdminPanels", ["Changes", "ClientPanels", "ClusterPanels", "Config", "Reports"], flags: small),
+        "Console/Panels/AdminPanels", ["Changes", "ClientPanels", "ClusterPanels", "Config", "Reports", "Topology"],
+        flags: small),
     module(
         "Console/Panels/ClusterPanels", ["Changes", "DrillModel", "QueuePanels", "Recording", "Reports"], flags: small),
     module("Console/Panels/ClientPanels", ["Changes", "QueuePanels"], flags: small),
@@ -78,7 +79,10 @@ let insight: [Target] = [
         ["Basics", "Diagnosis", "DrillModel", "ManagementModel", "Monitor", "POSIX", "CWarrenZlib"], flags: small),
     module(
         "Insight/Changes",
-        ["Audit", "Basics", "Config", "Diagnosis", "ManagementModel", "MessagesModel", "Monitor", "POSIX", "Topology"],
+        [
+            "Audit", "Basics", "Config", "Diagnosis", "ManagementModel", "MessagesModel", "Monitor", "POSIX", "Pattern",
+            "Topology",
+        ],
         flags: small),
     module("Insight/Monitor", ["Basics", "Diagnosis", "DrillModel", "ManagementModel", "Pattern"], flags: hot),
     module("Insight/Diagnosis", ["Basics", "ManagementModel", "Topology"], flags: small + hot),

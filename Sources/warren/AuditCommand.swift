@@ -96,17 +96,20 @@ struct AuditCommand: AsyncParsableCommand {
     }
 
     private func printChecklist(for goal: Release) async throws {
+        func make(_ snapshot: UpgradeSnapshot) throws -> UpgradeChecklist {
+            do { return try UpgradeChecklist(snapshot, goal: goal) } catch {
+                throw Failure("--upgrade-to: \(error.reason)", .usage)
+            }
+        }
         let checklist: UpgradeChecklist
-        do {
-            let snapshot =
-                file != nil
-                ? try UpgradeSnapshot(try await survey())
-                : try await remote.orLocalBroker(adding: addresses).withEndpoint { endpoint, _ in
-                    try await UpgradeSnapshot.read(endpoint)
-                }
-            checklist = try UpgradeChecklist(snapshot, goal: goal)
-        } catch let error as EndpointError {
-            throw Failure("--upgrade-to: \(error.reason)", .usage)
+        if file != nil {
+            do { checklist = try make(UpgradeSnapshot(try await survey())) } catch let error as EndpointError {
+                throw Failure("--upgrade-to: \(error.reason)", .usage)
+            }
+        } else {
+            checklist = try await remote.orLocalBroker(adding: addresses).withEndpoint { endpoint, _ in
+                try await make(UpgradeSnapshot.read(endpoint)).withSideEffects(at: endpoint)
+            }
         }
         print(
             format == .json ? try checklist.json.printableJSON() : checklist.text.map(\.visible).joined(separator: "\n")

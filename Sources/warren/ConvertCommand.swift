@@ -22,6 +22,9 @@ extension MessagesCommand {
         @Argument(help: ArgumentHelp("The broker's address, then the queues.", valueName: "address-queue")) var words:
             [String]
         @Flag(help: "Print the plan and change nothing.") var dryRun = false
+        @Flag(
+            help: "Convert even if messages cannot keep their exchange or key, so that retries through these are lost.")
+        var allowReaddressing = false
         @OptionGroup var options: Consent
 
         func run() async throws {
@@ -34,6 +37,10 @@ extension MessagesCommand {
                 let plans = try await show(ids, at: endpoint)
                 if dryRun { return }
                 if plans.contains(where: { $0.stage != .done }) { try ask() }
+                var readdressed: Set<QueueID> = []
+                for plan in plans where try allowReaddressing || confirmsReaddressing(plan) {
+                    readdressed.insert(plan.names.queue)
+                }
                 for plan in plans {
                     // The result says so too, but is never printed if this run is killed after its last change.
                     if plan.stage == .interrupted {
@@ -41,6 +48,7 @@ extension MessagesCommand {
                     }
                     var order = Conversion.order(for: plan.names.queue, safetyCopies: options.safetyCopies(of: target))
                     order.allowsConversion = options.allowConversion
+                    order.allowsReaddressing = readdressed.contains(order.from)
                     let failure = "\(order.from.name) was not converted"
                     do {
                         let result = try await convert(order, at: endpoint, by: target.mover)
@@ -67,6 +75,10 @@ extension MessagesCommand {
                 }
                 for line in lines { dryRun ? Main.standardOutput(line.visible) : Main.standardError(line.visible) }
             }
+            for line in try await SideEffects.read(plans.map { .convertQueue($0.names.queue) }, at: endpoint).sentences
+            {
+                dryRun ? Main.standardOutput(line.visible) : Main.standardError(line.visible)
+            }
             guard plans.count == ids.count else {
                 throw Failure(
                     "\((ids.count - plans.count).counting("queue")) cannot be converted; nothing was changed", .no)
@@ -81,6 +93,21 @@ extension MessagesCommand {
             }
             Main.standardError("Continue? [y/N] ", terminator: "")
             guard ["y", "yes"].contains(readLine()?.lowercased()) else { throw Failure("nothing was changed", .no) }
+        }
+
+        /// A separate question, which `--yes` does not answer. Returns false if the plan needs none.
+        private func confirmsReaddressing(_ plan: ConversionPlan) throws -> Bool {
+            guard plan.readdressesMessages else { return false }
+            let name = plan.names.queue.name
+            let refusal = Failure(
+                "nothing was changed; to convert \(name), let its consumers empty it first, or accept the lost retries with --allow-readdressing",
+                .no)
+            guard !options.yes else { throw refusal }
+            Main.standardError(
+                "Retries of the messages in \(name.visible) may be lost. Type the queue's name to accept that: ",
+                terminator: "")
+            guard readLine() == name else { throw refusal }
+            return true
         }
 
         private func convert(_ order: MoveOrder, at endpoint: RemoteEndpoint, by mover: MessageMover) async throws

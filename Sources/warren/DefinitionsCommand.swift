@@ -65,8 +65,9 @@ struct DefinitionsCommand: ParsableCommand {
                 let request = try await source.request(vhost: remote.vhost)
                 var comparison = try await request.compare(with: endpoint)
                 Main.standardOutput(comparison.lines.map(\.visible).joined(separator: "\n"))
-                for case let warning? in [comparison.loginWarning, comparison.messageWarning] {
-                    Main.warn(warning)
+                if let warning = comparison.loginWarning { Main.warn(warning) }
+                for sentence in try await SideEffects.read(comparison.changes, at: endpoint).sentences {
+                    Main.warn(sentence.visible)
                 }
                 if comparison.sentCount > 0 {
                     guard yes else { throw Failure("nothing was sent; add --yes to import", .no) }

@@ -47,7 +47,8 @@ struct MessagesCommand: ParsableCommand {
     struct Restore: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Publish the messages of a file to a queue. The file is kept.",
-            discussion: "An interrupted restore resumes where it stopped, if the file and target are unchanged."
+            discussion:
+                "An interrupted restore resumes where it stopped, and skips the lines that were restored to the same queue before more were saved."
         )
 
         @Argument(
@@ -218,11 +219,13 @@ struct MessagesCommand: ParsableCommand {
                     tally = try await sendBack(order, by: target.mover, at: endpoint, place: place)
                 } else {
                     let plan = try await target.mover.plan(order, at: endpoint, to: destination)
-                    try ask(plan, place: place)
-                    tally = try await carryOut(order, at: endpoint) { [order, destination, yes] report in
-                        // After a question the broker may have changed.
-                        let plan = yes ? plan : try await target.mover.plan(order, at: endpoint, to: destination)
-                        return try await target.mover.move(plan, at: endpoint, to: destination, report: report)
+                    try await ask(plan, place: place)
+                    tally = try await stoppable { [order, destination] in
+                        try await carryOut(order, at: endpoint) { report in
+                            // After a question the broker may have changed.
+                            let plan = yes ? plan : try await target.mover.plan(order, at: endpoint, to: destination)
+                            return try await target.mover.move(plan, at: endpoint, to: destination, report: report)
+                        }
                     }
                 }
                 Main.standardOutput("\(order.from.name): \(tally.words(order))".visible)
@@ -234,7 +237,7 @@ struct MessagesCommand: ParsableCommand {
         }
 
         /// Says what will happen, and asks unless `--yes` was given. With `--yes`, only an order with warnings is described.
-        private func ask(_ plan: MovePlan, place: String) throws {
+        private func ask(_ plan: MovePlan, place: String, adding more: [String] = []) async throws {
             let (notice, order) = (MoveNotice(plan), plan.order)
             if yes, notice.warnings.isEmpty { return }
             var lines = [
@@ -244,26 +247,61 @@ struct MessagesCommand: ParsableCommand {
                 lines.append(
                     "If this restore was interrupted, it resumes where it stopped. Use --from-line 1 to restart.")
             }
-            for line in lines + notice.lines { Main.standardError(line.visible) }
+            for line in lines + notice.lines + more { Main.standardError(line.visible) }
             if yes { return }
             guard LoginPrompt.isAvailable else {
                 throw Failure("nothing was done; add --yes to proceed without confirmation", .no)
             }
             Main.standardError(
                 notice.risksLoss ? "Type the queue's name to continue: " : "Continue? [y/N] ", terminator: "")
-            let answer = readLine() ?? ""
+            let answer = await Self.readAnswer()
             guard notice.risksLoss ? answer == order.from.name : ["y", "yes"].contains(answer.lowercased()) else {
                 throw Failure("no message was moved", .no)
             }
         }
 
-        /// Holds the messages first, because only they say where they will go, and so what may happen to them there.
-        private func sendBack(
-            _ order: MoveOrder, by mover: MessageMover, at endpoint: RemoteEndpoint, place: String
-        ) async throws -> MoveTally {
+        /// A line from the terminal. It is empty if the task is cancelled first.
+        private static func readAnswer() async -> String {
+            let lines = AsyncStream<String> { continuation in
+                Thread.detachNewThread { continuation.yield(readLine() ?? "") }
+            }
+            return await lines.first { _ in true } ?? ""
+        }
+
+        /// Only the messages say where they will go, so they are read before the last question. If putting them back could drop
+        /// them, every question and check comes first instead.
+        private func sendBack(_ order: MoveOrder, by mover: MessageMover, at endpoint: RemoteEndpoint, place: String)
+            async throws -> MoveTally
+        {
+            var order = order
+            var said: [String] = []
             let look = try await MovePlan.read(order.look, at: endpoint)
-            if !MoveNotice(look).warnings.isEmpty { try ask(look, place: place) }
-            let reading = ReadOrder.queue(order.from, count: look.order.count, safetyCopies: order.safetyCopies)
+            if look.isHarmedByReturn {
+                order.count = min(order.count, try await mover.countReady(in: order.from, at: endpoint))
+                guard order.count > 0 else { return MoveTally() }
+                let plan = try await MovePlan.read(order, at: endpoint)
+                var refusal = MoveTally()
+                refusal.problem = try await mover.obstacle(to: plan, at: endpoint)
+                guard refusal.problem == nil else { return refusal }
+                let whileHeld = MoveNotice(look).warnings.filter { warning in
+                    !MoveNotice(plan).warnings.contains { $0.hasSuffix(warning) }
+                }
+                try await ask(plan, place: place, adding: whileHeld + (yes ? [] : [MoveNotice.onlyQuestion]))
+                order.isReviewed = false
+                said = MoveNotice(plan).warnings
+            } else if !MoveNotice(look).warnings.isEmpty {
+                try await ask(look, place: place)
+            }
+            return try await stoppable { [order, said] in
+                try await readAndSendBack(order, after: said, by: mover, at: endpoint, place: place)
+            }
+        }
+
+        /// `said` has the warnings that were already printed.
+        private func readAndSendBack(
+            _ order: MoveOrder, after said: [String], by mover: MessageMover, at endpoint: RemoteEndpoint, place: String
+        ) async throws -> MoveTally {
+            let reading = ReadOrder.queue(order.from, count: order.look.count, safetyCopies: order.safetyCopies)
             let source = try await mover.begin(reading, at: endpoint)
             let result = await Result {
                 var held: [ReadMessage] = []
@@ -274,36 +312,47 @@ struct MessagesCommand: ParsableCommand {
                 held += try source.dequeue(atMost: .max)
                 let listed = order.listing(held, waiting: source.hold?.waiting ?? 0)
                 guard listed.count > 0, let holder = source as? any MessageMoving else { return MoveTally() }
-                try ask(try await MovePlan.read(listed, at: endpoint), place: place)
+                let plan = try await MovePlan.read(listed, at: endpoint)
+                if listed.isReviewed {
+                    try await ask(plan, place: place)
+                } else {
+                    for warning in MoveNotice(plan).warnings where !said.contains(warning) {
+                        Main.standardError(warning.visible)
+                    }
+                }
                 return try await carryOut(listed, at: endpoint) {
                     try await holder.move(listed, at: endpoint, report: $0)
                 }
             }
             await source.close()
             let risk = source.hold?.atRisk
-            if case .failure = result, let risk { Main.warn(risk.clause) }
+            // In these cases the caller prints no result.
+            if let risk, Task.isCancelled || (try? result.get()) == nil { Main.warn(risk.clause) }
             var tally = try result.get()
             tally.atRisk += risk.map { [$0] } ?? []
             return tally
+        }
+
+        /// Runs work that holds messages. A signal cancels it, so that they go back in good order.
+        private func stoppable(_ work: @escaping @Sendable () async throws -> MoveTally) async throws -> MoveTally {
+            // A limit on the size of files then fails the write, as a full disk does.
+            signal(SIGXFSZ, SIG_IGN)
+            let risk = "up to \(MoveOrder.window.grouped) messages may be duplicated"
+            return try await StopSignals.run(cleaningUpWithin: .seconds(15), else: risk, work)
         }
 
         private func carryOut(
             _ order: MoveOrder, at endpoint: RemoteEndpoint,
             _ move: @escaping @Sendable (_ report: @escaping @Sendable (MoveTally) -> Void) async throws -> MoveTally
         ) async throws -> MoveTally {
-            // A limit on the size of files then fails the write, as a full disk does.
-            signal(SIGXFSZ, SIG_IGN)
-            let risk = "up to \(MoveOrder.window.grouped) messages may be duplicated"
-            return try await StopSignals.run(cleaningUpWithin: .seconds(15), else: risk) {
-                let progress = MoveProgress()
-                let tally = try await Self.log.record(order, at: endpoint.address) {
-                    defer { progress.end() }
-                    return try await move { progress.show($0) }
-                }
-                // After a signal the command ends here.
-                if Task.isCancelled { Main.standardOutput("\(order.from.name): \(tally.words(order))".visible) }
-                return tally
+            let progress = MoveProgress()
+            let tally = try await Self.log.record(order, at: endpoint.address) {
+                defer { progress.end() }
+                return try await move { progress.show($0) }
             }
+            // After a signal the command ends here.
+            if Task.isCancelled { Main.standardOutput("\(order.from.name): \(tally.words(order))".visible) }
+            return tally
         }
     }
 }

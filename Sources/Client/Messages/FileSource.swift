@@ -31,16 +31,20 @@ final class FileSource: MoveSource, @unchecked Sendable {
     private var damage: String?
     /// Nil unless the messages exist only in this file.
     private var taken: TakenFile?
+    /// The lines that earlier restores have published, and those that this one has.
+    private let skipped: IndexSet
+    private var restored = IndexSet()
     /// The line at which its marker was last written.
     private var markedLine = 0
 
     /// `target` names the broker.
     init(_ file: RestoreFile, _ order: MoveOrder, target: String) throws(MessageFileError) {
         (self.order, self.file, reader) = (order, file, try MessageFileReader(path: file.path))
-        let notes = RestoreNotes(file, identity: reader.identity, order, on: target)
+        let notes = try RestoreNotes(file, reader: reader, order, on: target)
         (self.notes, notePath) = (notes, notes.progressPath)
         FileManager.default.createPrivateDirectory(file.notes)
         taken = TakenFile(path: file.path)
+        skipped = taken?.restored ?? (file.firstLine == nil ? notes.skippedLines : [])
         // The marker of a taken file says which lines are still to be restored.
         let noted = taken == nil ? notes.nextLine : nil
         firstLine = max(1, file.firstLine ?? noted ?? 1)
@@ -82,7 +86,11 @@ final class FileSource: MoveSource, @unchecked Sendable {
     /// Returns why the marker could not be written.
     private func saveMarker() -> String? {
         markedLine = nextLine
-        do throws(MessageFileError) { try taken?.save() } catch { return error.description }
+        taken?.restored.formUnion(restored)
+        do throws(MessageFileError) {
+            try taken?.save()
+            try notes.record(restored: restored)
+        } catch { return error.description }
         return nil
     }
 
@@ -91,7 +99,7 @@ final class FileSource: MoveSource, @unchecked Sendable {
             isAtEnd = true
             return nil
         }
-        if taken?.restored.contains(reader.line) == true { return nil }
+        if skipped.contains(reader.line) { return nil }
         let saved = message.queue
         if saved != QueueID(vhost: file.savedVhost ?? saved.vhost, name: file.savedQueue ?? saved.name) {
             throw MessageFileError(
@@ -110,10 +118,10 @@ final class FileSource: MoveSource, @unchecked Sendable {
     func acknowledge(_ tag: UInt64, multiple: Bool) {
         while multiple, let first = open.first, first <= tag {
             open.removeFirst()
-            taken?.restored.insert(first)
+            restored.insert(first)
         }
         guard !multiple else { return }
-        taken?.restored.insert(Int(tag))
+        restored.insert(Int(tag))
         passOver(tag)
         ahead = open.isEmpty ? [] : ahead.drop { $0 < nextLine } + [Int(tag)]
     }

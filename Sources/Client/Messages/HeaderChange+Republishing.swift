@@ -10,6 +10,8 @@ extension HeaderChange {
         case 2 where name.elementsEqual("CC".utf8): .rename("CC-moved")
         case 3 where name.elementsEqual("BCC".utf8): .rename("BCC-moved")
         case 16 where name.elementsEqual("x-acquired-count".utf8) || name.elementsEqual("x-delivery-count".utf8): .drop
+        case MoveOrder.originalExchangeHeader.utf8.count where name.elementsEqual(MoveOrder.originalExchangeHeader.utf8):
+            .drop
         default: .keep
         }
     }

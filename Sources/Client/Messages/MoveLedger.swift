@@ -54,6 +54,8 @@ struct MoveLedger {
     private(set) var unanswered = 0
     /// Messages published and not settled in their queue: these may be at both places.
     var unsettled: Int { published.count }
+    /// The tags of the messages whose copies were confirmed; empty for a move.
+    private(set) var copied: [UInt64] = []
     /// Whether the new place refused a message.
     private(set) var isRefused = false
 
@@ -133,7 +135,11 @@ struct MoveLedger {
         for place in published.indices where published[place].isAnswered && published[place].state == .taken {
             published[place].state = .settled
             tally.moved += 1
-            if !keeps { acknowledgements.append(Acknowledgement(tag: published[place].tag, multiple: false)) }
+            if keeps {
+                copied.append(published[place].tag)
+            } else {
+                acknowledgements.append(Acknowledgement(tag: published[place].tag, multiple: false))
+            }
         }
         return acknowledgements
     }
@@ -160,6 +166,7 @@ struct MoveLedger {
             }
             tally.moved += 1
             if keeps {
+                copied.append(next.tag)
                 firstHeld = min(firstHeld ?? next.tag, next.tag)
             } else if let firstHeld, firstHeld < next.tag {
                 acknowledgements.append(Acknowledgement(tag: next.tag, multiple: false))

@@ -42,7 +42,8 @@ extension MoveRun {
             }
         }
         if case .file(let path) = order.target {
-            target = FileTarget(try MessageFileWriter(path: path, mayExist: !order.keeps), from: order.from)
+            target = FileTarget(
+                try MessageFileWriter(path: path, mayExist: !order.keeps), from: ConversionNames(order.from).queue)
         }
         let safety = try SafetyCopy(plan)
         let source: any MoveSource
@@ -60,7 +61,9 @@ extension MoveRun {
     private static func prepareTarget(of plan: MovePlan, at end: End) async throws -> (BrokerTarget, Publishing) {
         let channel = try await end.connection.openChannel()
         let meter = QueueMeter(channel: try await end.connection.openChannel(), endpoint: end.endpoint)
-        var room = TargetRoom(source: plan.isAway || plan.order.isRestore ? nil : plan.order.from.name)
+        var room = TargetRoom(
+            source: plan.isAway || plan.order.isRestore ? nil : plan.order.from.name,
+            fillsIdleQueues: plan.refillsQueue)
         if let queue = plan.targetQueue {
             try await channel.call(QueueDeclare(queue: queue.queue.name, passive: true))
             if let capacity = plan.capacity(of: queue), !capacity.dropsAtOnce {
@@ -72,6 +75,11 @@ extension MoveRun {
         // The user of the management API need not be that of the AMQP address. In doubt, messages of other users stay.
         let known = try? await end.endpoint.capabilities().user
         let isImpersonator = known?.isImpersonator == true && known?.name == user
-        return (BrokerTarget(channel), Publishing(user: user, isImpersonator: isImpersonator, room: room, meter: meter))
+        return (
+            BrokerTarget(channel),
+            Publishing(
+                user: user, isImpersonator: isImpersonator, room: room, meter: meter,
+                probe: PermissionProbe(on: end.connection))
+        )
     }
 }

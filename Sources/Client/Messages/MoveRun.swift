@@ -18,6 +18,10 @@ final class MoveRun: @unchecked Sendable {
     private static let roomPatience: TimeAmount = .seconds(10)
     private static let reportInterval: TimeAmount = .milliseconds(200)
 
+    /// While permissions are checked, messages are read ahead up to this many bytes, so that the next check covers many keys.
+    private static let maxReadAheadBytes = 4 << 20
+    private static let maxCheckedPermissions = 100_000
+
     /// What a move must mind on the broker that it publishes to.
     struct Publishing {
         /// The user of the connection; nil after a login by certificate, which may stand for any user.
@@ -26,6 +30,7 @@ final class MoveRun: @unchecked Sendable {
         let isImpersonator: Bool
         var room: TargetRoom
         let meter: QueueMeter
+        let probe: PermissionProbe
         /// Why the order's count is lower than the user's; nil if it is not.
         var cutShort: String?
     }
@@ -49,6 +54,14 @@ final class MoveRun: @unchecked Sendable {
     /// Why the first postponed delivery waits; nil if it waits only for the window.
     private var shortage: TargetRoom.Shortage?
     private var isMeasuring = false
+    /// The permissions that the broker was asked about. The router knows which of them are missing.
+    private var checkedPermissions: Set<WritePermission> = []
+    /// Whether the first postponed delivery waits for such an answer, and how many bytes have arrived meanwhile.
+    private var isCheckingPermissions = false
+    private var readAheadBytes = 0
+    private var caveats = MoveCaveats()
+    /// The exchanges that messages have kept, because these led only to their queues.
+    private var keptExchanges: Set<ExactName> = []
     private var hasBegun = false
     private var isTaking = true
     private var isStopped = false
@@ -91,7 +104,7 @@ final class MoveRun: @unchecked Sendable {
         await onLoop { [self] in tick() }
         do throws(ClientError) {
             try await target.begin(for: self)
-            try await source.begin(for: self)
+            if await hasRequiredPermission() { try await source.begin(for: self) }
             await onLoop { [self] in
                 hasBegun = true
                 goOn()
@@ -113,17 +126,73 @@ final class MoveRun: @unchecked Sendable {
         }
         var (tally, meter) = await onLoop { [self] in (finish(), publishing?.meter) }
         await target.finish()
+        if let meter, tally.moved > 0 {
+            let (plan, exchanges) = await onLoop { [self] in (router.plan, keptExchanges) }
+            // A task of its own, because a move that was stopped still reports.
+            tally.caveats.lateSubscribers = await Task {
+                try? await plan.lateSubscribers(of: exchanges, at: meter.endpoint)
+            }.value
+        }
         if let risk = await safety.finish(meter: meter) { tally.atRisk = [risk] }
         return tally
+    }
+
+    // MARK: Permissions
+
+    /// False if the move has ended, so that no message may be read.
+    private func hasRequiredPermission() async -> Bool {
+        await onLoop { [self] in
+            if let required = router.plan.requiredPermission { checkPermissions(startingWith: required) }
+        }
+        await wait { [self] in !isCheckingPermissions || hasEnded }
+        return await onLoop { [self] in !hasEnded }
+    }
+
+    /// Asks the broker about one permission, and about those that the postponed deliveries need.
+    private func checkPermissions(startingWith first: WritePermission) {
+        guard let probe = publishing?.probe else { return }
+        if checkedPermissions.count > Self.maxCheckedPermissions { checkedPermissions.removeAll() }
+        var wanted: Set = [first]
+        for case .goes(let placement) in postponed.map({ router.decide($0.message) }) {
+            if let permission = placement.permission, !checkedPermissions.contains(permission) {
+                wanted.insert(permission)
+            }
+        }
+        isCheckingPermissions = true
+        readAheadBytes = 0
+        Task { [self, wanted] in
+            do throws(ClientError) {
+                let missing = try await probe.missing(among: wanted)
+                soon { [self] in record(missing, among: wanted) }
+            } catch {
+                soon { [self] in fail(error) }
+            }
+        }
+    }
+
+    private func record(_ missing: Set<WritePermission>, among wanted: Set<WritePermission>) {
+        checkedPermissions.formUnion(wanted)
+        router.avoid(missing)
+        isCheckingPermissions = false
+        heardAt = .now()
+        if let required = router.plan.requiredPermission, missing.contains(required) { end(because: required.refusal) }
+        goOn()
+    }
+
+    /// Whether more deliveries are welcome, as far as the postponed ones decide.
+    private var readsOn: Bool {
+        guard isCheckingPermissions else { return postponed.isEmpty }
+        return postponed.count < MoveOrder.window && readAheadBytes < Self.maxReadAheadBytes
     }
 
     // MARK: For the source and the target
 
     /// Whether the source should give another message now.
-    var takesMore: Bool { hasBegun && wantsMore && !isFull && postponed.isEmpty && target.isWritable }
+    var takesMore: Bool { hasBegun && wantsMore && !isFull && readsOn && target.isWritable }
 
     func receive(_ delivery: ClientChannel.Delivery) {
         received += 1
+        readAheadBytes += delivery.body.count
         let message = read(delivery.message)
         if order.source == .queue {
             safety.add(delivery, whenReturned: router.plan.losses(returning: message, isHeld: order.keeps))
@@ -178,7 +247,7 @@ final class MoveRun: @unchecked Sendable {
     /// Takes the postponed deliveries that can go now, and asks for more.
     @Sendable func goOn() {
         guard !isFinished else { return }
-        while !isFull, shortage == nil, let (next, message) = postponed.first {
+        while !isFull, shortage == nil, !isCheckingPermissions, let (next, message) = postponed.first {
             next.give { if handle($0, message) { postponed.removeFirst() } }
         }
         source.supply(self)
@@ -236,7 +305,7 @@ final class MoveRun: @unchecked Sendable {
         }
     }
 
-    /// Passes a delivery on, or holds it. Returns false if it must wait for room at the target.
+    /// Passes a delivery on, or holds it. Returns false if it must wait for a permission, or for room at the target.
     private func handle(_ delivery: ClientChannel.Delivery, _ message: ReadMessage) -> Bool {
         do throws(WireError) {
             if !isTaking || ledger.taken >= order.count || holdsAll || hasSeenAll {
@@ -249,11 +318,19 @@ final class MoveRun: @unchecked Sendable {
             hold(delivery, message, .unroutable)
             end(because: "a message has properties that cannot be read")
         }
+        if isTaking, isCheckingPermissions { return false }
         guard isTaking, let shortage else {
             heardAt = .now()
             return true
         }
         if let reason = shortage.reason, !shortage.mayPass || NIODeadline.now() - heardAt > Self.roomPatience {
+            let mustArrive =
+                order.conversionLeg == .back || !router.plan.losses(returning: message, isHeld: false).isEmpty
+            if mustArrive, publishing?.room.leavesHeadroom == true {
+                publishing?.room.leavesHeadroom = false
+                self.shortage = nil
+                return handle(delivery, message)
+            }
             end(because: reason)
         }
         return false
@@ -279,12 +356,17 @@ final class MoveRun: @unchecked Sendable {
         }
     }
 
-    /// Gives a message to the target; returns the reason if it stays. Sets `shortage` if it must wait.
+    /// Gives a message to the target; returns the reason if it stays. If it must wait, this sets `shortage` or
+    /// `isCheckingPermissions`.
     private func passOn(_ delivery: ClientChannel.Delivery, _ message: ReadMessage) throws(WireError) -> StayReason? {
         let placement: Placement
         switch router.decide(message) {
         case .stays(let reason): return reason
         case .goes(let decided): placement = decided
+        }
+        if let permission = placement.permission, !checkedPermissions.contains(permission) {
+            checkPermissions(startingWith: permission)
+            return nil
         }
         let header = delivery.message.header
         if let publishing, !publishing.isImpersonator, let claimed = try ContentHeaderScan(payload: header).userID,
@@ -299,6 +381,10 @@ final class MoveRun: @unchecked Sendable {
         guard shortage == nil else { return nil }
         safety.add(delivery, whenAdded: router.plan.losses(adding: message, at: placement), to: placement.queues)
         if order.target == .origin { destinations[placement.queues[0].queue.name.exact, default: 0] += 1 }
+        caveats.count(placement, of: order)
+        if publishing != nil, !placement.exchange.isEmpty, order.target != .exchange(placement.exchange) {
+            keptExchanges.insert(placement.exchange.exact)
+        }
         func put(_ body: UnsafeRawBufferPointer) {
             ledger.publish(delivery.tag, fingerprint: fingerprint(placement.key, properties.bytes, body) ?? 0)
             target.put(placement, properties: properties.bytes, body: body, for: self)
@@ -317,6 +403,7 @@ final class MoveRun: @unchecked Sendable {
             ? message.properties.headers?.pairs.filter { ReadMessage.isDeathHeader($0.name) } : nil
         if let deaths, !deaths.isEmpty { added[MoveOrder.previousDeathsHeader] = .table(FieldTable(deaths)) }
         let change = added.isEmpty ? HeaderChange.forRepublishing : HeaderChange.forSendingBack
+        if order.conversionLeg == .out { added[MoveOrder.originalExchangeHeader] = .string(message.originalExchange) }
         let keys = placement.blindCopies
         if !keys.isEmpty { added["BCC"] = .array(keys.map(FieldValue.bytes)) }
         properties.reset()
@@ -345,7 +432,7 @@ final class MoveRun: @unchecked Sendable {
     }
 
     /// Reads the queue only while the new place keeps up.
-    private func steer() { source.steer(isReading: !isTaking || target.isWritable && postponed.isEmpty) }
+    private func steer() { source.steer(isReading: !isTaking || target.isWritable && readsOn) }
 
     private func stopTaking() {
         isTaking = false
@@ -361,6 +448,12 @@ final class MoveRun: @unchecked Sendable {
         var tally = ledger.tally
         tally.problem = problem ?? failure.map { "\($0)" } ?? (tally.seen >= order.count ? publishing?.cutShort : nil)
         if tally.moved == destinations.values.reduce(0, +) { tally.destinations = destinations }
+        caveats.sharedTargets = publishing?.room.sharedQueues ?? []
+        if tally.moved > 0 { tally.caveats = caveats }
+        // The tag of a listed message is its place in the list, from 1.
+        if !order.listed.isEmpty {
+            tally.copiedOffsets = Set(ledger.copied.compactMap { order.listed[Int($0) - 1].offset })
+        }
         source.finish(&tally)
         return tally
     }
@@ -371,9 +464,11 @@ final class MoveRun: @unchecked Sendable {
     /// after many seconds.
     private var wantsMore: Bool { isTaking && !hasEnough }
 
+    private var hasEnded: Bool { isStopped || failure != nil || problem != nil }
+
     /// Whether nothing more is to be taken from the source.
     private var hasEnough: Bool {
-        if isStopped || failure != nil || problem != nil || ledger.taken >= order.count { return true }
+        if hasEnded || ledger.taken >= order.count { return true }
         if source.isExhausted, postponed.isEmpty { return true }
         return holdsAll || hasSeenAll
     }
@@ -405,9 +500,9 @@ final class MoveRun: @unchecked Sendable {
 
     private func tick() {
         guard !isFinished else { return }
-        source.tick(self)
+        if !isCheckingPermissions { source.tick(self) }
         measure()
-        if wantsMore, ledger.unanswered > 0, hasWaitedEnough {
+        if wantsMore, ledger.unanswered > 0 || isCheckingPermissions, hasWaitedEnough {
             end(because: "nothing was confirmed for \(Self.patience.nanoseconds / 1_000_000_000) s")
         }
         var tally = ledger.tally

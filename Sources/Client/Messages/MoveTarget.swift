@@ -1,3 +1,4 @@
+internal import Foundation
 internal import WarrenAMQP
 internal import WarrenAMQPClient
 internal import WarrenManagementModel
@@ -61,16 +62,17 @@ final class FileTarget: MoveTarget, @unchecked Sendable {
     private let queue: QueueID
     private var count: UInt64 = 0
     private var isWriting = false
+    private let startedAt = Int(Date().timeIntervalSince1970 * 1_000)
 
     init(_ writer: MessageFileWriter, from queue: QueueID) { (self.writer, self.queue) = (BatchWriter(writer), queue) }
 
     var isWritable: Bool { writer.waitingBytes < Self.maxBatchBytes }
 
     func put(_ place: Placement, properties: UnsafeRawBufferPointer, body: UnsafeRawBufferPointer, for run: MoveRun) {
-        writer.add(
-            SavedMessage(
-                queue: queue, exchange: place.exchange, key: place.key, properties: Array(properties), body: Array(body)
-            ))
+        var message = SavedMessage(
+            queue: queue, exchange: place.exchange, key: place.key, properties: Array(properties), body: Array(body))
+        message.savedAt = startedAt
+        writer.add(message)
         count += 1
         guard !isWriting else { return }
         isWriting = true

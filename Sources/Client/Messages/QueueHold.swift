@@ -55,6 +55,7 @@ final class QueueHold: MessageSource, MessageMoving {
             }
             channel.onEnd = { [weak self] in self?.fail("\($0)") }
         }
+        contents.withLock { $0.status.isHarmedByReturn = plan.isHarmedByReturn }
         let reading = Task { [self] in
             do throws(ClientError) {
                 try await read(

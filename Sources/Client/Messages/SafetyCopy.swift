@@ -55,7 +55,8 @@ final class SafetyCopy: Sendable {
         }
         @Sendable func open() throws(MessageFileError) -> MessageFileWriter {
             let suffix = String(UInt32.random(in: 0x1000...0xFFFF), radix: 16)
-            return try .creating("\(directory)/\(queue.fileName(at: Date()))-safety-\(suffix).jsonl")
+            return try .creating(
+                "\(directory)/\(ConversionNames(queue).queue.fileName(at: Date()))-safety-\(suffix).jsonl")
         }
         writer = MoveNotice(plan).foreseesCopy ? BatchWriter(try open()) : BatchWriter(open: open)
     }
@@ -68,7 +69,7 @@ final class SafetyCopy: Sendable {
         guard !whenReturned.isEmpty || !whenAdded.isEmpty else { return }
         contents.withLock { contents in
             if contents.entries[delivery.tag] == nil {
-                var saved = SavedMessage(delivery.message, from: queue)
+                var saved = SavedMessage(delivery.message, from: ConversionNames(queue).queue)
                 saved.isSafetyCopy = true
                 writer?.add(saved)
                 contents.entries[delivery.tag] = Entry(position: contents.entries.count)
@@ -180,8 +181,9 @@ extension SavedMessage {
             properties.reset()
             BasicProperties().encode(into: &properties)
         }
-        let (exchange, key) = message.published
+        let read = ReadMessage(message, keptBytes: 0)
         self.init(
-            queue: queue, exchange: exchange, key: key, properties: Array(properties.bytes), body: Array(message.body))
+            queue: queue, exchange: read.originalExchange, key: read.key, properties: Array(properties.bytes),
+            body: Array(message.body))
     }
 }

@@ -5,7 +5,8 @@ internal import WarrenTopology
 /// Counts the room in the limited queues at a move's target, without sockets or clocks.
 ///
 /// A full queue drops its oldest message and still confirms the new one, so only counting tells when to stop. Other
-/// clients may fill the queue meanwhile. One measurement therefore allows only half of the room that it found.
+/// clients may fill the queue meanwhile. One measurement therefore allows only half of the room that it found. In a queue
+/// that drops messages, a part of the limit is left to those clients.
 struct TargetRoom {
     typealias Capacity = QueueBehaviour.Capacity
 
@@ -54,7 +55,32 @@ struct TargetRoom {
     private let source: String?
     private var gauges: [ExactName: Gauge] = [:]
 
-    init(source: String?) { self.source = source }
+    private let fillsIdleQueues: Bool
+    /// Turned off as a last resort, for messages that cannot stay where they are.
+    var leavesHeadroom = true
+    /// The queues that drop messages when they are full, and that other clients were seen to use.
+    private(set) var sharedQueues: Set<ExactName> = []
+
+    /// Half of the limit stays free in a queue that others use, and a tenth in one that seems idle.
+    private static let sharedHeadroomDivisor = 2
+    private static let idleHeadroomDivisor = 10
+
+    init(source: String?, fillsIdleQueues: Bool) {
+        self.source = source
+        self.fillsIdleQueues = fillsIdleQueues
+    }
+
+    /// The part of a queue's capacity that the move may use.
+    private func allowance(in queue: QueueInfo, _ capacity: Capacity) -> Capacity {
+        let isShared = sharedQueues.contains(queue.name.exact)
+        guard leavesHeadroom, capacity.dropsHead, isShared || !fillsIdleQueues else { return capacity }
+        let divisor = isShared ? Self.sharedHeadroomDivisor : Self.idleHeadroomDivisor
+        var allowance = capacity
+        allowance.maxLength = capacity.maxLength.map { $0 - $0 / divisor }
+        // A message that is larger than the allowance must still be able to enter the empty queue.
+        if gauges[queue.name.exact]?.count != 0 { allowance.maxBytes = capacity.maxBytes.map { $0 - $0 / divisor } }
+        return allowance
+    }
 
     /// The first measurement of a queue, or one that shows whether a queue that seems full is.
     func fullMeasurement(of queue: QueueInfo, _ capacity: Capacity) -> Request {
@@ -67,7 +93,7 @@ struct TargetRoom {
     func spareLength(of queue: QueueInfo, _ capacity: Capacity) -> Int? {
         if capacity.dropsAtOnce { return 0 }
         guard let gauge = gauges[queue.name.exact], !gauge.hasConsumers else { return nil }
-        return capacity.maxLength.map { max(0, $0 - gauge.count) }
+        return allowance(in: queue, capacity).maxLength.map { max(0, $0 - gauge.count) }
     }
 
     /// A queue was measured while no message was on its way to it.
@@ -80,8 +106,12 @@ struct TargetRoom {
         // The messages of other publishers count with the average size.
         let grown = Double(gauge.bytes) * Double(count) / Double(max(1, gauge.count))
         gauge.bytes = length.bytes ?? (count == 0 ? 0 : max(gauge.bytes, Int(min(grown, 0x1p62))))
+        let hasOtherPublishers = gauges[request.queue.name.exact] != nil && count > gauge.count
         gauge.count = count
         gauge.hasConsumers = length.hasConsumers && request.queue.name !== source
+        if request.capacity.dropsHead, gauge.hasConsumers || hasOtherPublishers {
+            sharedQueues.insert(request.queue.name.exact)
+        }
         gauge.credit = min(MoveOrder.window, max(1, ((request.capacity.maxLength ?? .max) - count) / 2))
         gauges[request.queue.name.exact] = gauge
     }
@@ -98,8 +128,9 @@ struct TargetRoom {
             }
             guard var gauge = gauges[queue.name.exact] else { return shortage }
             let size = capacity.size(body: bodyBytes, properties: propertyBytes)
-            let fitsLength = gauge.count < capacity.maxLength ?? .max
-            guard fitsLength, size <= (capacity.maxBytes ?? .max) - gauge.bytes else {
+            let allowance = allowance(in: queue, capacity)
+            let fitsLength = gauge.count < allowance.maxLength ?? .max
+            guard fitsLength, size <= (allowance.maxBytes ?? .max) - gauge.bytes else {
                 let reason = reasonToStop(at: queue, capacity, isBytes: fitsLength)
                 return Shortage(
                     request: shortage.request, reason: gauge.isFresh ? reason : nil, mayPass: gauge.hasConsumers)
@@ -125,6 +156,8 @@ struct TargetRoom {
         let notReady = gauges[queue.name.exact]?.notReady ?? 0
         let others =
             notReady > 0 ? ", and it has \(notReady.grouped) unacknowledged, delayed or waiting as dead letters" : ""
-        return "\(queue.name) is full: its limit is \(limit)\(others)"
+        let headroom =
+            allowance(in: queue, capacity) == capacity ? "" : ", including the room that is left to other publishers"
+        return "\(queue.name) is full: its limit is \(limit)\(headroom)\(others)"
     }
 }

@@ -1,3 +1,4 @@
+import CWarrenZlib
 package import Foundation
 
 /// Why a file of messages cannot be read or written: what, where, and what to do.
@@ -45,6 +46,29 @@ package final class MessageFileReader: @unchecked Sendable {
     }
 
     deinit { close(descriptor) }
+
+    /// The size and the CRC-32 of some whole lines at the start of a file.
+    struct Checksum: Hashable, Codable {
+        var bytes = 0
+        var crc: UInt = 0
+    }
+
+    /// The checksum of the whole lines within the first `limit` bytes. The reader keeps its position.
+    func checksum(upTo limit: Int) throws(MessageFileError) -> Checksum {
+        var chunk = [UInt8](repeating: 0, count: 1 << 20)
+        var all = Checksum()
+        var wholeLines = Checksum()
+        while all.bytes < limit {
+            let count = pread(descriptor, &chunk, min(chunk.count, limit - all.bytes), off_t(all.bytes))
+            guard count >= 0 else { throw MessageFileError(cannot: "read", path) }
+            if count == 0 { break }
+            if let end = chunk[..<count].lastIndex(of: UInt8(ascii: "\n")) {
+                wholeLines = Checksum(bytes: all.bytes + end + 1, crc: crc32(all.crc, chunk, UInt32(end + 1)))
+            }
+            all = Checksum(bytes: all.bytes + count, crc: crc32(all.crc, chunk, UInt32(count)))
+        }
+        return wholeLines
+    }
 
     /// Passes over the lines before this one.
     package func skip(to first: Int) throws(MessageFileError) {
@@ -132,7 +156,11 @@ package final class MessageFileWriter: @unchecked Sendable {
             throw MessageFileError("another save is writing to \(path)")
         }
         isNew = !existed
-        if existed { try repair() }
+        if existed {
+            try repair()
+            // Even if this save adds nothing, the next restore must see that the file was continued (`RestoreNotes`).
+            guard futimens(descriptor, nil) == 0 else { throw MessageFileError(cannot: "write", path) }
+        }
         // Without this, a loss of power could lose the name of the file.
         let folder = open(URL(filePath: path).deletingLastPathComponent().path(percentEncoded: false), O_RDONLY)
         defer { Foundation.close(folder) }

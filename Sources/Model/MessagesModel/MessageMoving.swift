@@ -47,6 +47,13 @@ package struct MoveOrder: Hashable, Sendable {
     /// For held messages: how many more are then taken from their queue, with the same target and selection.
     package var remainder = 0
 
+    /// For listed messages: whether the user has seen where they go. If not, they are treated like unread ones.
+    package var isReviewed = true
+    /// Which half of a ``Conversion`` this is; nil for any other order.
+    package var conversionLeg: Conversion.Leg?
+    /// Whether a conversion may give messages another exchange or key, even if their retries then miss the queue.
+    package var allowsReaddressing = false
+
     /// An order; without a selection it moves every message.
     package init(
         from: QueueID, source: Source = .queue, to target: Target, count: Int = all, keeps: Bool = false,
@@ -66,6 +73,9 @@ package struct MoveOrder: Hashable, Sendable {
     /// Sending back moves `x-death` and its siblings into a table with this name. Otherwise a broker would see a
     /// dead-letter cycle, or an application would find its retries used up.
     package static let previousDeathsHeader = "x-previous-deaths"
+
+    /// In the temporary queue of a conversion, this header holds the exchange that a message was published to.
+    package static let originalExchangeHeader = "x-warren-exchange"
 
     /// No limit: a move takes the messages that are ready when it begins.
     package static let all = Int(Int32.max)
@@ -183,6 +193,9 @@ package struct MoveTally: Hashable, Sendable {
     package var consumers = 0
     /// The ``ReadMessage/tag`` of each listed message that has left its queue.
     package var gone: Set<UInt64> = []
+    /// The ``ReadMessage/offset`` of each listed message whose copy was confirmed.
+    package var copiedOffsets: Set<Int> = []
+    package var caveats = MoveCaveats()
     /// The line at which a restore began.
     package var firstLine: Int?
     /// The line at which a restore must go on; nil at the end of its file, and at a line that ``problem`` names.
@@ -199,6 +212,7 @@ package struct MoveTally: Hashable, Sendable {
     package func followed(by next: MoveTally) -> MoveTally {
         var sum = next
         (sum.moved, sum.seen, sum.unsure) = (moved + next.moved, seen + next.seen, unsure + next.unsure)
+        sum.caveats.add(caveats)
         sum.staying.merge(staying, uniquingKeysWith: +)
         sum.destinations.merge(destinations, uniquingKeysWith: +)
         (sum.atRisk, sum.gone) = (atRisk + next.atRisk, gone.union(next.gone))

@@ -132,6 +132,8 @@ package struct HoldStatus: Hashable, Sendable {
     package var waiting = 0
     /// Whether more are being read.
     package var isReading = true
+    /// See ``MovePlan/isHarmedByReturn``.
+    package var isHarmedByReturn = false
     /// Set when the reading is closed.
     package var atRisk: MessagesAtRisk?
 

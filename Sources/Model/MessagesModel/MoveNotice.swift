@@ -1,3 +1,4 @@
+import WarrenBasics
 package import WarrenManagementModel
 import WarrenTopology
 
@@ -7,6 +8,8 @@ package struct MoveNotice: Hashable, Sendable {
     package private(set) var destinations: [String] = []
     /// What may be lost, delayed, changed or duplicated. An order on safe queues has none.
     package private(set) var warnings: [String] = []
+    /// Those of the warnings that are about the target.
+    package private(set) var targetWarnings: [String] = []
     /// What happens in any case.
     package private(set) var details: [String] = []
     /// Whether the broker may drop messages of which no copy is kept.
@@ -16,15 +19,22 @@ package struct MoveNotice: Hashable, Sendable {
     /// Whether a warning says that the target may drop messages.
     private(set) var warnsOfTarget = false
 
+    /// The queues at the target that drop their oldest messages when they are full.
+    private var droppingTargets: Set<ExactName> = []
+
     /// Makes all sentences at once. It asks the broker nothing.
     package init(_ plan: MovePlan) {
         let order = plan.order
         warnings = plan.restoreWarnings
         if plan.restoresWithoutDeadLetterRoute { warnings.append(Self.withoutDeadLetterRoute("Some messages")) }
+        if plan.restoresWithoutRetryRoute { warnings.append(Self.withoutRetryRoute("Some messages")) }
         if let source = plan.source, order.source == .queue || order.remainder > 0 { describe(source, order) }
         if order.publishes {
+            let earlierWarnings = warnings.count
             if !order.listed.isEmpty { describeListed(plan) }
             if order.listed.isEmpty || order.remainder > 0 { describeUnread(plan) }
+            warnOfOtherPublishers()
+            targetWarnings = Array(warnings.dropFirst(earlierWarnings))
         }
         warnings += OtherProtocol.allCases.filter(plan.protocols.contains).map(\.warning)
         if order.target == .origin {
@@ -36,6 +46,10 @@ package struct MoveNotice: Hashable, Sendable {
             order.safetyCopies.map { "A message that could be dropped is first saved to a copy in \($0)." }
                 ?? "No copy is kept, so a message that is dropped is lost.")
     }
+
+    /// For sending back from a queue that ``MovePlan/isHarmedByReturn``.
+    package static let onlyQuestion =
+        "There is no second question once the messages are read, because putting them back could drop them."
 
     /// All sentences, the most important first.
     package var lines: [String] { destinations + warnings + details }
@@ -84,6 +98,23 @@ package struct MoveNotice: Hashable, Sendable {
         }
     }
 
+    private mutating func noteLimits(of queues: some Sequence<QueueBehaviour>, _ plan: MovePlan) {
+        droppingTargets.formUnion(queues.filter { plan.capacity(of: $0)?.dropsHead == true }.map(\.queue.name.exact))
+    }
+
+    private mutating func warnOfOtherPublishers() {
+        guard !droppingTargets.isEmpty else { return }
+        let names = Figures.some(droppingTargets.sorted().map(\.wrappedValue))
+        warnings.append(
+            "A length limit drops the oldest messages of \(names). Warren stays within that limit, but other publishers can still exceed it and cause drops."
+        )
+    }
+
+    static func withoutRetryRoute(_ subject: String) -> String {
+        "\(subject) will arrive through the default exchange, because the original one may reach other queues too. "
+            + "A consumer that retries through a message's exchange and key, as Celery does, will lose those retries."
+    }
+
     private static func withoutDeadLetterRoute(_ subject: String) -> String {
         "\(subject) will get the name of the queue as the routing key. The queue's dead-letter exchange has no route for "
             + "that key, so a rejection would drop such a message."
@@ -93,6 +124,7 @@ package struct MoveNotice: Hashable, Sendable {
         var router = MoveRouter(plan)
         var (counts, staying): ([ExactName: Int], [StayReason: Int]) = ([:], [:])
         var (newExchange, newKey, redirected, dropped) = (0, 0, 0, 0)
+        var withoutRetries = 0
         var losses: [(queue: String, hazard: Hazard)] = []
         for message in plan.order.listed {
             switch router.decide(message) {
@@ -102,6 +134,8 @@ package struct MoveNotice: Hashable, Sendable {
                 counts[name.exact, default: 0] += 1
                 if placement.change == .exchange { newExchange += 1 }
                 if placement.change == .key { newKey += 1 }
+                if placement.losesRetryRoute { withoutRetries += 1 }
+                noteLimits(of: placement.queues, plan)
                 if placement.deadLetters == .dropped {
                     dropped += 1
                 } else if placement.deadLetters != .none {
@@ -113,6 +147,7 @@ package struct MoveNotice: Hashable, Sendable {
         }
         warn(of: losses, plan.order)
         if dropped > 0 { warnings.append(Self.withoutDeadLetterRoute(dropped.counting("message"))) }
+        if withoutRetries > 0 { warnings.append(Self.withoutRetryRoute(withoutRetries.counting("message"))) }
         if plan.order.target == .origin { destinations = Self.destinations(counts) }
         warnings += StayReason.allCases.compactMap { reason in staying[reason].map { reason.clause(count: $0) + "." } }
         if redirected > 0 {
@@ -125,8 +160,8 @@ package struct MoveNotice: Hashable, Sendable {
         }
         if newExchange > 0 {
             details.append(
-                "The exchange of \(newExchange.counting("message")) changes to the default exchange, so that no other "
-                    + "queue gets a copy. The routing key stays the same.")
+                "The exchange of \(newExchange.counting("message")) changes to the default exchange, because the original "
+                    + "one does not lead to this queue alone. The routing key stays the same.")
         }
     }
 
@@ -141,9 +176,12 @@ package struct MoveNotice: Hashable, Sendable {
             let queues = topology.route(from: exchange, keys: nil).queues.lazy
                 .filter { !$0.wrappedValue.hasPrefix(TailOrder.queuePrefix) }.compactMap(topology.behaviour(of:))
             warn(of: queues.flatMap { queue in queue.losses().map { (queue.queue.name, $0) } }.prefix(3), order)
+            noteLimits(of: queues, plan)
             return details.append("Each message keeps its routing key. A message that reaches no queue stays.")
         }
+        if order.target == .origin, order.listed.isEmpty { describeOrigins(plan) }
         if let queue = plan.targetQueue {
+            noteLimits(of: [queue], plan)
             warn(of: queue.losses().map { (queue.queue.name, $0) }, order)
             if plan.target?.nameMayRedirectDeadLetters(of: queue) == true {
                 warnings.append(
@@ -153,7 +191,26 @@ package struct MoveNotice: Hashable, Sendable {
         }
         details.append(
             "Each message keeps its routing key, unless the key names another queue. Its exchange changes to the "
-                + "default exchange if the original one would also route it to other queues.")
+                + "default exchange if the original one does not lead to the target alone, or if you may not write to it."
+        )
+    }
+
+    /// What the topology says about the origins of messages that have not been read.
+    private mutating func describeOrigins(_ plan: MovePlan) {
+        guard let topology = plan.target else { return }
+        let order = plan.order
+        let origins = plan.expectedOrigins
+        guard !origins.isEmpty else { return }
+        let names = origins.map(\.queue.name)
+        let count = order.count == MoveOrder.all ? "all" : "up to \(order.count.grouped)"
+        destinations = ["Expected: \(count) to \(Figures.some(names)), whose dead letters reach this queue."]
+        noteLimits(of: origins, plan)
+        if plan.isHarmedByReturn {
+            warn(of: origins.flatMap { queue in queue.losses().map { (queue.queue.name, $0) } }, order)
+        }
+        if names.contains(where: { !topology.sharedExchanges(feeding: $0).isEmpty }) {
+            warnings.append(Self.withoutRetryRoute("Some messages"))
+        }
     }
 
     /// "7 to billing", the largest count first.
@@ -178,6 +235,8 @@ extension StayReason {
         case .unannouncedRisk:
             stay
                 + "the target could drop \(them) and no copy is kept; the message browser says why, and can move \(them)"
+        case .notPermitted: stay + "the user has no write permission for \(their) exchange or routing key"
+        case .readdressing: stay + "\(their) exchange or routing key would change (--allow-readdressing accepts that)"
         case .otherProtocol:
             stay + "AMQP 1.0 or MQTT fields would be lost; use the message browser, or --allow-conversion"
         }

@@ -20,6 +20,8 @@ package struct MovePlan: Sendable {
     private(set) var restoreWarnings: [String] = []
     /// Whether one of the first messages of that file can keep neither its routing key nor its dead-letter route.
     private(set) var restoresWithoutDeadLetterRoute = false
+    /// Whether one of them cannot keep the route of its retries.
+    private(set) var restoresWithoutRetryRoute = false
     /// Whether a message that the target could drop must stay, because there is neither a copy nor a warning.
     private(set) var avoidsRisks = false
 
@@ -51,11 +53,12 @@ package struct MovePlan: Sendable {
         if case .file(let file) = order.source {
             restoreWarnings = RestoreNotes.warnings(about: file, order, on: endpoint.address)
             var router = MoveRouter(self)
-            restoresWithoutDeadLetterRoute =
-                targetQueue?.hasDeadLetterExchange == true
-                && file.firstMessages(Self.sampledLines).contains {
-                    if case .stays(.deadLetterRoute) = router.decide($0) { true } else { false }
+            for message in file.firstMessages(Self.sampledLines) {
+                switch router.decide(message) {
+                case .stays(let reason): if reason == .deadLetterRoute { restoresWithoutDeadLetterRoute = true }
+                case .goes(let placement): if placement.losesRetryRoute { restoresWithoutRetryRoute = true }
                 }
+            }
             return
         }
         let known = isAway ? nil : target
@@ -75,7 +78,10 @@ package struct MovePlan: Sendable {
         var undelivered = QueueBehaviour.Message()
         undelivered.deliveryCount = 0
         survivesFirstReturn = source?.hazards(returning: undelivered, heldSince: nil).isEmpty != false
-        avoidsRisks = order.publishes && order.safetyCopies == nil && !MoveNotice(self).warnsOfTarget
+        guard order.publishes, order.safetyCopies == nil else { return }
+        let wasWarned =
+            order.isReviewed ? MoveNotice(self).warnsOfTarget : expectedOrigins.contains { !$0.losses().isEmpty }
+        avoidsRisks = !wasWarned
     }
 
     private func checkTarget() throws(EndpointError) {
@@ -95,6 +101,46 @@ package struct MovePlan: Sendable {
     /// The one queue that the order names as its target.
     package var targetQueue: QueueBehaviour? {
         if case .queue(let name) = order.target { target?.behaviour(of: name.exact) } else { nil }
+    }
+
+    /// Whether putting a message back can take it out of its queue. Nothing is then read before the user's last answer.
+    package var isHarmedByReturn: Bool { source?.hazards(heldSince: nil).isEmpty == false }
+
+    /// The permission that is checked before the first message is read; nil if each message can wait for its own check.
+    package var requiredPermission: WritePermission? {
+        switch order.target {
+        case .exchange(let name):
+            target?.route(from: name, keys: nil).passesPlugin == false ? WritePermission(exchange: name) : nil
+        case .queue, .origin: isHarmedByReturn && order.source == .queue ? .defaultExchange : nil
+        case .file, .nowhere: nil
+        }
+    }
+
+    /// The queues that unread messages are likely to be sent back to.
+    var expectedOrigins: [QueueBehaviour] {
+        guard let target, order.target == .origin else { return [] }
+        return target.possibleDeadLetterSources(of: order.from.name).sorted().compactMap(target.behaviour(of:))
+    }
+
+    /// Whether the messages return to a queue that had room for them before.
+    package var refillsQueue: Bool {
+        guard case .file(let file) = order.source else { return order.conversionLeg != nil }
+        return (try? MessageFileReader(path: file.path).next())?.queue == order.from
+    }
+
+    /// What has been bound to some exchanges since this plan was read, and so may have got copies of its messages.
+    /// - Throws: If the bindings cannot be read.
+    package func lateSubscribers(of exchanges: Set<ExactName>, at endpoint: any Inspecting) async throws(EndpointError)
+        -> Set<ExactName>
+    {
+        guard let target, !exchanges.isEmpty else { return [] }
+        let present = try await VhostTopology.read(target.vhost, at: endpoint)
+        func queues(in topology: VhostTopology) -> Set<ExactName> {
+            Set(exchanges.flatMap { topology.route(from: $0.wrappedValue, keys: nil).queues })
+        }
+        return queues(in: present).subtracting(queues(in: target)).filter {
+            !$0.wrappedValue.hasPrefix(TailOrder.queuePrefix)
+        }
     }
 
     /// The limit of a queue at the target, as far as the order can exceed it.
@@ -136,7 +182,7 @@ package struct MovePlan: Sendable {
 
     /// Otherwise only those messages must be decoded that have `expiration` or `CC`, or one of these texts in their properties.
     package var notableTexts: [String] {
-        OtherProtocol.markers.map(\.text) + ["CC-moved"]
+        OtherProtocol.markers.map(\.text) + ["CC-moved", MoveOrder.originalExchangeHeader]
             + (source?.deliveryLimit == nil ? [] : ["x-delivery-count", "x-acquired-count"])
     }
 

@@ -1,3 +1,4 @@
+import WarrenBasics
 package import WarrenManagementModel
 package import WarrenTopology
 
@@ -16,6 +17,10 @@ package enum StayReason: CaseIterable, Sendable {
     case unannouncedRisk
     /// It was published over another protocol, and the user was not told which fields it would lose.
     case otherProtocol
+    /// The user may write to no exchange that leads only to its target.
+    case notPermitted
+    /// A conversion could not bring it back with its exchange and key, and the user has not agreed to that.
+    case readdressing
 }
 
 /// How one message is published, and where it arrives.
@@ -40,6 +45,13 @@ package struct Placement: Sendable {
     package var change = Change.none
     /// Where its dead letter would go, compared with its old keys.
     var deadLetters = VhostTopology.DeadLetterChange.none
+    /// What the user must be allowed to do; nil for a file, and where checking that could have an effect.
+    package var permission: WritePermission?
+    /// Whether it would have kept its exchange, had the user been allowed to write to that.
+    package var lacksPermission = false
+    /// Whether its exchange and key led to its queue, and no longer do. Consumers such as Celery retry a message by
+    /// publishing it with these.
+    package var losesRetryRoute = false
     /// The queues that it may reach, without those of tails; none for a file.
     package private(set) var queues: [QueueBehaviour] = []
     /// Those of them that can be full.
@@ -66,8 +78,7 @@ package struct Placement: Sendable {
 /// 3. The default exchange, with the queue's name as the key. The message stays if its dead letter would then be dropped,
 ///    unless the user was warned of that.
 ///
-/// Only an administrator can read permissions, and another user may not be allowed to write to the original exchange. For
-/// such a user the second way comes first.
+/// A way is left out once the broker has refused the permission for it.
 package struct MoveRouter: Sendable {
     /// Whether a message is published, and how, or why not.
     package enum Decision: Sendable {
@@ -88,14 +99,34 @@ package struct MoveRouter: Sendable {
     /// The order, and what was read of its source and its target.
     package let plan: MovePlan
     private var remembered: [Address: Decision] = [:]
+    private var missingPermissions: Set<WritePermission> = []
 
     /// One router serves one move, because it remembers its decisions.
     package init(_ plan: MovePlan) { self.plan = plan }
+
+    /// Later decisions avoid these exchanges and keys.
+    package mutating func avoid(_ missing: Set<WritePermission>) {
+        guard !missing.isEmpty else { return }
+        missingPermissions.formUnion(missing)
+        remembered.removeAll()
+    }
+
+    private func isPermitted(_ placement: Placement) -> Bool {
+        guard let permission = placement.permission else { return true }
+        return missingPermissions.isDisjoint(with: [permission, WritePermission(exchange: permission.exchange)])
+    }
+
+    private func permission(for placement: Placement, _ topology: VhostTopology) -> WritePermission {
+        let isTopic = topology.exchange(placement.exchange)?.type == "topic"
+        return WritePermission(exchange: placement.exchange, key: isTopic ? placement.key : nil)
+    }
 
     /// Messages with the same address get the same route. Selection and risks are checked for each.
     package mutating func decide(_ message: ReadMessage) -> Decision {
         let decision = route(message)
         guard plan.avoidsRisks, case .goes(let placement) = decision else { return decision }
+        // A risk at the target is better than a loss on the way back.
+        guard plan.losses(returning: message, isHeld: false).isEmpty else { return decision }
         return plan.losses(adding: message, at: placement).isEmpty ? decision : .stays(.unannouncedRisk)
     }
 
@@ -107,8 +138,10 @@ package struct MoveRouter: Sendable {
         {
             return .stays(.otherProtocol)
         }
-        guard let topology = plan.target else { return .goes(Placement(exchange: message.exchange, key: message.key)) }
-        var address = Address(exchange: message.exchange.exact, keys: message.keys)
+        guard let topology = plan.target else {
+            return .goes(Placement(exchange: message.originalExchange, key: message.key))
+        }
+        var address = Address(exchange: message.originalExchange.exact, keys: message.keys)
         if order.target == .origin {
             guard let failure = message.failure else { return .stays(.noOrigin) }
             address = Address(origins: failure.origins, exchange: failure.exchange?.exact, keys: failure.keys)
@@ -116,7 +149,9 @@ package struct MoveRouter: Sendable {
         if let known = remembered[address] { return known }
         if remembered.count == Self.maxRemembered { remembered.removeAll() }
         let decision: Decision =
-            if case .exchange(let name) = order.target {
+            if order.conversionLeg == .out {
+                park(address, topology)
+            } else if case .exchange(let name) = order.target {
                 place(message.key, into: name, topology)
             } else if let queue = plan.targetQueue ?? origin(of: address, topology) {
                 place(address, in: queue, topology)
@@ -138,7 +173,26 @@ package struct MoveRouter: Sendable {
             return .stays(.unroutable)
         }
         var placement = Placement(exchange: exchange, key: key)
+        // The exchange of a plugin may keep a message that it has only routed.
+        if !route.passesPlugin { placement.permission = permission(for: placement, topology) }
+        guard isPermitted(placement) else { return .stays(.notPermitted) }
         placement.reach(route.queues.filter { !isTail($0) }.compactMap(topology.behaviour(of:)), plan)
+        return .goes(placement)
+    }
+
+    /// Sends a message to the temporary queue of a conversion, provided that it can come back as the user expects.
+    private func park(_ address: Address, _ topology: VhostTopology) -> Decision {
+        guard let queue = plan.source else { return .stays(.unroutable) }
+        let returning = place(address, in: queue, topology)
+        guard case .goes(let wayBack) = returning else { return returning }
+        let isReaddressed = wayBack.losesRetryRoute || wayBack.change == .key || wayBack.deadLetters != .none
+        if isReaddressed, !plan.order.allowsReaddressing { return .stays(.readdressing) }
+        let decision = place(address.keys[0], into: ConversionNames(plan.order.from).temporary.name, topology)
+        guard case .goes(var placement) = decision else { return decision }
+        // The permission for the temporary exchange was checked before the move began.
+        placement.permission = wayBack.permission
+        // These route its dead letter if its own TTL ends in the temporary queue.
+        placement.blindCopies = Array(address.keys.dropFirst())
         return .goes(placement)
     }
 
@@ -165,42 +219,68 @@ package struct MoveRouter: Sendable {
             return nil
         }
         let route = topology.route(from: exchange.wrappedValue, keys: keys)
-        let queues = route.queues.filter { !isTail($0) }
+        var queues = route.queues.filter { !isTail($0) }
+        if plan.order.conversionLeg == .out {
+            // The bindings of the temporary queue will be the queue's own again.
+            let names = ConversionNames(plan.order.from)
+            queues = queues.map { $0 == names.temporary.name.exact ? names.queue.name.exact : $0 }.uniqued()
+        }
         return route.isExact && queues.count == 1 ? queues[0] : nil
     }
 
-    private func place(_ address: Address, in queue: QueueBehaviour, _ topology: VhostTopology) -> Decision {
-        let (name, byName) = (queue.queue.name.exact, Array(queue.queue.name.utf8))
+    /// The ways to publish a message so that it reaches one queue and no other, the best first.
+    private func ways(for address: Address, to name: ExactName, _ topology: VhostTopology) -> [Placement] {
         func namesNoQueue(_ key: RoutingKey) -> Bool { topology.route(from: "", keys: [key]).queues.isEmpty }
-        let (key, more) = (address.keys.first, Array(address.keys.dropFirst()))
+        let byName = Array(name.wrappedValue.utf8)
+        let key = address.keys.first
+        let more = Array(address.keys.dropFirst())
         let viaDefault: Placement.Change = address.exchange ?? "" == "" ? .none : .exchange
         var ways: [Placement] = []
+        if let key, let exchange = address.exchange?.wrappedValue, !exchange.isOfConversion,
+            onlyQueue(reachedBy: address.exchange, address.keys, topology) == name,
+            topology.exchange(exchange)?.internal != true, exchange.amqpProblem == nil
+        {
+            ways.append(Placement(exchange: exchange, key: key, blindCopies: more))
+        }
         if let key, namesNoQueue(key) {
             ways.append(
                 Placement(exchange: "", key: key, blindCopies: more.filter(namesNoQueue) + [byName], change: viaDefault)
             )
         }
-        if let key, let exchange = address.exchange?.wrappedValue,
-            onlyQueue(reachedBy: address.exchange, address.keys, topology) == name,
-            topology.exchange(exchange)?.internal != true, exchange.amqpProblem == nil
-        {
-            let original = Placement(exchange: exchange, key: key, blindCopies: more)
-            ways.insert(original, at: topology.isAdministrator ? 0 : ways.endIndex)
-        }
         ways.append(
             Placement(
                 exchange: "", key: byName, blindCopies: address.keys.filter(namesNoQueue).filter { $0 != key },
                 change: key == byName ? viaDefault : .key))
-        for (index, way) in ways.enumerated() {
-            ways[index].deadLetters = topology.deadLetterChange(
-                in: name, from: key == nil ? nil : address.keys, to: way.keys)
+        return ways.map { way in
+            var way = way
+            way.permission = permission(for: way, topology)
+            way.deadLetters = topology.deadLetterChange(in: name, from: key == nil ? nil : address.keys, to: way.keys)
+            return way
         }
-        // The notice has named it: the message is listed, and its framework has not recorded its key; or it is in a file.
-        let mayDrop = key == nil && !plan.order.listed.isEmpty || plan.restoresWithoutDeadLetterRoute
-        guard var way = ways.min(by: { $0.deadLetters < $1.deadLetters }), way.deadLetters != .dropped || mayDrop else {
-            return .stays(.deadLetterRoute)
+    }
+
+    private func place(_ address: Address, in queue: QueueBehaviour, _ topology: VhostTopology) -> Decision {
+        let name = queue.queue.name.exact
+        let ways = ways(for: address, to: name, topology)
+        guard var way = ways.filter(isPermitted).min(by: { $0.deadLetters < $1.deadLetters }) else {
+            return .stays(.notPermitted)
+        }
+        guard way.deadLetters != .dropped || mayLoseDeadLetterRoute(address) else { return .stays(.deadLetterRoute) }
+        way.lacksPermission = !isPermitted(ways[0])
+        if way.change == .exchange, let exchange = address.exchange?.wrappedValue, !exchange.isOfConversion {
+            let before = topology.route(from: exchange, keys: [way.key]).queues
+            let after = topology.route(from: way.exchange, keys: [way.key]).queues
+            way.losesRetryRoute = before.contains(name) && !after.contains(name)
         }
         way.reach([queue], plan)
         return .goes(way)
+    }
+
+    /// Whether the user was told that a message's dead letter may reach no queue afterwards.
+    private func mayLoseDeadLetterRoute(_ address: Address) -> Bool {
+        let order = plan.order
+        if plan.restoresWithoutDeadLetterRoute || order.conversionLeg == .back { return true }
+        // The message is listed, and its framework has not recorded its key.
+        return address.keys.isEmpty && !order.listed.isEmpty && order.isReviewed
     }
 }

@@ -75,17 +75,21 @@ extension MoveTally {
                 parts.append("to search all of them, use 'warren messages save --take' and then 'restore --only'")
             }
         }
+        parts += caveats.clauses
         if unsure > 0 { parts.append("up to \(unsure.grouped) may be duplicated") }
         parts += atRisk.map(\.clause)
         if let problem { parts.append(problem) }
         if let nextLine { parts.append("rerun the restore to resume at line \(nextLine)") }
         if moved == 0, !isEstimate, parts.count == 1 {
             parts.append(
-                order.isRestore
-                    ? "the file has none"
-                    : order.selection.isEmpty ? "the queue has no ready messages" : "no message matches the filter")
+                reasonForNothing(order))
         }
         return parts.joined(separator: "; ")
+    }
+
+    private func reasonForNothing(_ order: MoveOrder) -> String {
+        if order.isRestore { return "the file has none left to restore" }
+        return order.selection.isEmpty ? "the queue has no ready messages" : "no message matches the filter"
     }
 
     /// Whether every message that was meant has gone.

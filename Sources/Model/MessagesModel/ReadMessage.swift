@@ -85,6 +85,12 @@ package struct ReadMessage: Hashable, Sendable {
     /// Its routing key as text; bytes that are not UTF-8 are replaced.
     package var routingKey: String { String(decoding: key, as: UTF8.self) }
 
+    /// The exchange that it had before a conversion parked it; for any other message, ``exchange``.
+    package var originalExchange: String {
+        guard exchange.isOfConversion else { return exchange }
+        return properties.headers?[MoveOrder.originalExchangeHeader]?.text ?? exchange
+    }
+
     /// About how much memory it takes, bytes.
     package var weight: Int { body.count + 4 * header.count + 512 }
 

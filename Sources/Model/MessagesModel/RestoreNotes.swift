@@ -1,46 +1,112 @@
 package import Foundation
 import WarrenAMQP
+import WarrenBasics
 package import WarrenManagementModel
 
-/// The two small files in which restores leave notes about a file of messages. A file that changes loses its notes.
+/// The small files in which restores leave notes about a file of messages.
+///
+/// If more messages are saved to a file after a restore, the next restore to the same queue publishes only the lines that it
+/// does not have yet. A file that was edited cannot be matched line by line, so it only gets a warning.
 package struct RestoreNotes: Sendable {
-    /// Has the first line that is not confirmed yet, so that the same restore goes on there. It belongs to one target and
-    /// one selection.
+    /// The latest restore of a file, to any target.
+    private struct History: Codable {
+        /// The file's ``MessageFileReader/identity`` at its first restore, and at the latest one.
+        let firstIdentity: String
+        let identity: String
+        let checksum: MessageFileReader.Checksum
+        /// Where and when.
+        let summary: String
+    }
+
+    /// Has the first line that is not confirmed yet, so that the same restore goes on there. It belongs to one state of the
+    /// file, one target and one selection.
     package let progressPath: String
-    /// Says where and when any restore of the file last published messages.
     private let historyPath: String
+    private let linesPath: String
+    private let history: History?
+    /// Whether the lines that the history knows have changed.
+    private var isEdited = false
+    private let firstIdentity: String
+    private let reader: MessageFileReader
     private let target: String
 
-    /// `identity` is ``MessageFileReader/identity``, and `broker` the address of the target's broker.
-    package init(_ file: RestoreFile, identity: String, _ order: MoveOrder, on broker: String) {
-        let subject = [identity, broker, order.from.vhost, "\(order.target)", order.selection.text]
-        progressPath = file.notes + "/" + subject.joined(separator: "\n").stableHash
-        historyPath = file.notes + "/" + identity.stableHash + ".restored"
+    /// `broker` is the address of the target's broker.
+    /// - Throws: If the file of messages cannot be read.
+    package init(_ file: RestoreFile, reader: MessageFileReader, _ order: MoveOrder, on broker: String)
+        throws(MessageFileError)
+    {
+        func path(_ subject: String...) -> String { file.notes + "/" + subject.joined(separator: "\n").stableHash }
+        self.reader = reader
+        // The time of its first save identifies a file even after an editor has replaced it.
+        let first = try? MessageFileReader(path: file.path).next()
+        let save = both(first?.savedAt, first?.queue.name).map { "\($0) \($1)" }
+        historyPath = path(save ?? URL(filePath: file.path).absoluteURL.standardized.path) + ".restored"
+        history = Self.read(historyPath)
+        if let history, history.identity != reader.identity {
+            isEdited = try reader.checksum(upTo: history.checksum.bytes) != history.checksum
+        }
+        firstIdentity = (isEdited ? nil : history?.firstIdentity) ?? reader.identity
+        progressPath = path(reader.identity, broker, order.from.vhost, "\(order.target)", order.selection.text)
+        linesPath = path(firstIdentity, broker, order.from.vhost, "\(order.target)") + ".lines"
         let filter = order.selection.isEmpty ? "" : " with the filter \(order.selection.text)"
-        target = "to \(order.from.name) in vhost \(order.from.vhost) on \(broker)\(filter)"
+        let part = order.listed.isEmpty ? "" : "in part "
+        target = "\(part)to \(order.target.words) in vhost \(order.from.vhost) on \(broker)\(filter)"
     }
 
     /// The line at which the same restore has stopped; nil if none has.
     package var nextLine: Int? { (try? String(contentsOfFile: progressPath, encoding: .utf8)).flatMap(Int.init) }
 
+    /// The lines that were restored to this target, with any selection.
+    package var restoredLines: IndexSet { IndexSet(lineRanges: Self.read(linesPath) ?? "") }
+
+    /// The lines that a restore leaves out, unless the user names its first line.
+    package var skippedLines: IndexSet { firstIdentity == reader.identity ? [] : restoredLines }
+
     /// Notes that this restore is about to publish messages.
     package func recordRestore() throws(MessageFileError) {
-        let text = "\(target) at \(Date().formatted(.iso8601))"
-        guard FileManager.default.createFile(atPath: historyPath, contents: Data(text.utf8)) else {
-            throw MessageFileError(cannot: "write", historyPath)
+        let latest = History(
+            firstIdentity: firstIdentity, identity: reader.identity, checksum: try reader.checksum(upTo: reader.size),
+            summary: "\(target) at \(Date().formatted(.iso8601))")
+        try write(latest, to: historyPath)
+    }
+
+    /// Adds to ``restoredLines``.
+    package func record(restored lines: IndexSet) throws(MessageFileError) {
+        try write(restoredLines.union(lines).lineRanges, to: linesPath)
+    }
+
+    /// A note that cannot be read counts as missing, so that no message is left out.
+    private static func read<Note: Decodable>(_ path: String) -> Note? {
+        try? JSONDecoder().decode(Note.self, from: Data(contentsOf: URL(filePath: path)))
+    }
+
+    private func write(_ note: some Encodable, to path: String) throws(MessageFileError) {
+        FileManager.default.createPrivateDirectory((path as NSString).deletingLastPathComponent)
+        do { try JSONEncoder().encode(note).write(to: URL(filePath: path), options: .atomic) } catch {
+            throw MessageFileError(cannot: "write", path)
         }
     }
 
     /// Why restoring a file may duplicate messages. A file that cannot be read has none: its restore says what is wrong.
     package static func warnings(about file: RestoreFile, _ order: MoveOrder, on broker: String) -> [String] {
-        guard let reader = try? MessageFileReader(path: file.path) else { return [] }
-        let notes = RestoreNotes(file, identity: reader.identity, order, on: broker)
+        guard let reader = try? MessageFileReader(path: file.path),
+            let notes = try? RestoreNotes(file, reader: reader, order, on: broker)
+        else { return [] }
         var warnings: [String] = []
-        // A restore that goes on where it has stopped repeats nothing, and neither does that of a taken file.
-        if TakenFile(path: file.path) == nil, notes.nextLine.map({ $0 == 1 || $0 > file.firstLine ?? $0 }) ?? true,
-            let earlier = try? String(contentsOfFile: notes.historyPath, encoding: .utf8)
-        {
-            warnings.append("This file was already restored \(earlier). Restoring it again may create duplicates.")
+        let skipped = order.isRestore && file.firstLine == nil ? notes.skippedLines.count : 0
+        let resumes = notes.nextLine.map { $0 > 1 && $0 <= file.firstLine ?? $0 } ?? false
+        if skipped > 0 {
+            warnings.append(
+                "Skips \(skipped.counting("line")) that this queue has already got from the file. --from-line 1 restores all of them."
+            )
+        } else if !resumes, TakenFile(path: file.path) == nil, let earlier = notes.history?.summary {
+            let subject = notes.isEdited ? "Another version of this file" : "This file"
+            warnings.append("\(subject) was already restored \(earlier). Restoring it again may create duplicates.")
+        }
+        let restored = TakenFile(path: file.path)?.restored ?? []
+        let repeated = order.listed.compactMap(\.offset).count(where: restored.contains)
+        if repeated > 0 {
+            warnings.append("This duplicates \(repeated.counting("message")) that you have already restored.")
         }
         if (try? reader.next())?.isSafetyCopy == true {
             warnings.append(

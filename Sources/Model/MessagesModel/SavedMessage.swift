@@ -25,6 +25,8 @@ package struct SavedMessage: Hashable, Sendable {
     package var body: [UInt8]
     /// Whether it was saved in case the broker dropped it, so that the broker may still have it.
     package var isSafetyCopy = false
+    /// When its save began, in milliseconds since 1970. It tells a file from an earlier one with equal messages.
+    package var savedAt: Int?
 
     package init(queue: QueueID, exchange: String, key: RoutingKey, properties: [UInt8], body: [UInt8]) {
         (self.queue, self.exchange, self.key) = (queue, exchange, key)
@@ -63,6 +65,7 @@ package struct SavedMessage: Hashable, Sendable {
             queue: QueueID(vhost: line.vhost, name: line.queue), exchange: line.exchange,
             key: line.routingKeyBase64.map(Array.init) ?? Array(line.routingKey.utf8), properties: wire, body: body)
         isSafetyCopy = line.isSafetyCopy == true
+        savedAt = line.savedAt
         if key.count > 255 || exchange.utf8.count > 255 { throw Flaw("its exchange or routing key exceeds 255 bytes") }
     }
 
@@ -79,7 +82,7 @@ package struct SavedMessage: Hashable, Sendable {
             Line(
                 vhost: queue.vhost, queue: queue.name, exchange: exchange, routingKey: keyText,
                 routingKeyBase64: keyText.utf8.elementsEqual(key) ? nil : Data(key),
-                isSafetyCopy: isSafetyCopy ? true : nil, properties: Properties(value: decoded),
+                isSafetyCopy: isSafetyCopy ? true : nil, savedAt: savedAt, properties: Properties(value: decoded),
                 headers: decoded.headers?.pairs.map(Entry.init),
                 propertiesBase64: Self.wire(decoded) == properties ? nil : Data(properties), body: text,
                 bodyBase64: text == nil ? Data(body) : nil))
@@ -113,6 +116,7 @@ private struct Line: Codable {
     var vhost, queue, exchange, routingKey: String
     var routingKeyBase64: Data?
     var isSafetyCopy: Bool?
+    var savedAt: Int?
     var properties: Properties?
     var headers: [Entry]?
     var propertiesBase64: Data?
@@ -122,7 +126,7 @@ private struct Line: Codable {
     enum CodingKeys: String, CodingKey {
         case vhost, queue, exchange, properties, headers, body
         case routingKey = "routing_key", propertiesBase64 = "properties_base64", bodyBase64 = "body_base64"
-        case routingKeyBase64 = "routing_key_base64", isSafetyCopy = "safety_copy"
+        case routingKeyBase64 = "routing_key_base64", isSafetyCopy = "safety_copy", savedAt = "saved_at"
     }
 }
 

@@ -14,11 +14,7 @@ package struct TakenFile: Sendable {
     package init?(path: String) {
         guard FileManager.default.fileExists(atPath: path + Self.suffix) else { return nil }
         self.path = path
-        let text = (try? String(contentsOfFile: path + Self.suffix, encoding: .utf8)) ?? ""
-        for range in text.split(separator: "\n").map({ $0.split(separator: "-").compactMap { UInt32($0) } })
-        where range.count == 2 && range[0] <= range[1] {
-            restored.insert(integersIn: Int(range[0])...Int(range[1]))
-        }
+        restored = IndexSet(lineRanges: (try? String(contentsOfFile: path + Self.suffix, encoding: .utf8)) ?? "")
     }
 
     /// Makes the marker. It comes before the file, so that a console that is killed while it saves still leaves one.
@@ -38,8 +34,7 @@ package struct TakenFile: Sendable {
     }
 
     package func save() throws(MessageFileError) {
-        let text = restored.rangeView.map { "\($0.lowerBound)-\($0.upperBound - 1)\n" }.joined()
-        do { try text.write(toFile: path + Self.suffix, atomically: true, encoding: .utf8) } catch {
+        do { try restored.lineRanges.write(toFile: path + Self.suffix, atomically: true, encoding: .utf8) } catch {
             throw MessageFileError(cannot: "write", path + Self.suffix)
         }
     }
@@ -57,4 +52,18 @@ package struct TakenFile: Sendable {
         if count == 0 { unlink(path + Self.suffix) }
         return count
     }
+}
+
+extension IndexSet {
+    /// Reads ``lineRanges``, and leaves out whatever is not a range.
+    init(lineRanges text: String) {
+        self.init()
+        for range in text.split(separator: "\n").map({ $0.split(separator: "-").compactMap { UInt32($0) } })
+        where range.count == 2 && range[0] <= range[1] {
+            insert(integersIn: Int(range[0])...Int(range[1]))
+        }
+    }
+
+    /// One range on each line, such as "1-19".
+    var lineRanges: String { rangeView.map { "\($0.lowerBound)-\($0.upperBound - 1)\n" }.joined() }
 }

@@ -48,7 +48,10 @@ package struct QueueBehaviour: Sendable {
     package static let maxHoldTime: Duration = .seconds(25 * 60)
 
     /// The limit that RabbitMQ 4 gives a quorum queue that sets none.
-    private static let defaultDeliveryLimit = 20
+    package static let defaultDeliveryLimit = 20
+    /// A delivery limit that counts as none on every release. The usual -1 is unsafe while any node runs RabbitMQ 3.13, which
+    /// then deletes a message at its first return.
+    package static let unreachableDeliveryLimit = 1_000_000_000
     /// Dead letters are followed through at most this many queues.
     private static let maxHops = 8
 
@@ -103,7 +106,9 @@ package struct QueueBehaviour: Sendable {
         // With statistics, RabbitMQ 4 reports the limit itself.
         let hasDefault = queue.deliveryLimit == nil && broker.mayRun(atLeast: 4, 0)
         let configured = declared ?? (hasDefault ? Self.defaultDeliveryLimit : nil)
-        guard let limit = [configured, queue.deliveryLimit].compactMap({ $0 }).filter({ $0 >= 0 }).min() else {
+        guard let limit = [configured, queue.deliveryLimit].compactMap({ $0 }).filter({ $0 >= 0 }).min(),
+            limit < Self.unreachableDeliveryLimit
+        else {
             return nil
         }
         guard broker.product == .rabbitMQ, broker.mayRun(atLeast: 4, 3) else { return (limit, .everyReturn) }
@@ -157,8 +162,7 @@ package struct QueueBehaviour: Sendable {
     /// Whether dead letters are likely to arrive with more failed deliveries than a limit: they come from a queue whose own
     /// limit is no lower, or the limit is low enough for a few rejections.
     private func expectsDeadLetters(over limit: Int) -> Bool {
-        let sources = topology?.upstream(of: [queue.name], areQueues: true).queues.subtracting([queue.name.exact]) ?? []
-        return sources.contains {
+        (topology?.possibleDeadLetterSources(of: queue.name) ?? []).contains {
             limit < Self.defaultDeliveryLimit || topology?.behaviour(of: $0)?.deliveryLimit?.limit ?? -1 >= limit
         }
     }

@@ -38,9 +38,6 @@ package final class VhostTopology: Sendable {
             policies: needsPolicies ? try await endpoint.allPolicies(vhost: vhost) : [])
     }
 
-    /// Whether the user is an administrator, or the broker has no users.
-    package var isAdministrator: Bool { broker.user?.has(.administrator) != false }
-
     /// Nil if there is no such queue.
     package func behaviour(of queue: ExactName) -> QueueBehaviour? {
         queues[queue].map { QueueBehaviour($0, on: broker, in: self) }
@@ -101,6 +98,16 @@ package final class VhostTopology: Sendable {
         upstream(of: [name], areQueues: true).queues.map(\.wrappedValue).filter { source in
             deadLetterRoutes(of: source)?.routes.contains { $0.certainQueues.contains(name.exact) } == true
         }.sorted()
+    }
+
+    /// The queues whose dead letters may reach a queue, also by way of other queues.
+    package func possibleDeadLetterSources(of name: String) -> Set<ExactName> {
+        upstream(of: [name], areQueues: true).queues.subtracting([name.exact])
+    }
+
+    /// Whether a queue is the last stop of other queues' dead letters.
+    package func isDeadLetterQueue(_ name: String) -> Bool {
+        rules(of: name)?.deadLetterExchange == nil && !possibleDeadLetterSources(of: name).isEmpty
     }
 
     /// How the dead letters of a message are affected if it has other keys.

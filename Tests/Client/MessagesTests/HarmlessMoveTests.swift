@@ -63,13 +63,15 @@ struct HarmlessMoveTests {
                 BasicProperties(headers: ["x-first-death-queue": .string("new")])
             }
             let order = MoveOrder(from: Self.old, to: target, count: MoveOrder.all)
-            for moved in [6, 0] {
+            // A tenth stays free in a queue that would drop messages.
+            let room = arguments["x-overflow"] == nil ? 5 : 6
+            for moved in [room, 0] {
                 let tally = try await broker.move(order)
                 #expect(tally.moved == moved && tally.unsure == 0)
                 #expect(tally.problem?.hasPrefix("new is full: its limit is ") == true)
             }
-            #expect(try await broker.drain("new").map(\.body) == Self.bodies(0..<4) + Self.bodies(0..<6))
-            #expect(try await broker.drain("old").map(\.body) == Self.bodies(6..<10))
+            #expect(try await broker.drain("new").map(\.body) == Self.bodies(0..<4) + Self.bodies(0..<room))
+            #expect(try await broker.drain("old").map(\.body) == Self.bodies(room..<10))
         }
     }
 
@@ -173,13 +175,13 @@ struct HarmlessMoveTests {
                 MoveOrder(from: Self.old, to: .queue("new"), count: 9), at: broker.endpoint)
             let target = try #require(plan.targetQueue)
             let limits = [(queue: target.queue, capacity: try #require(target.capacity))]
-            var room = TargetRoom(source: "old")
+            var room = TargetRoom(source: "old", fillsIdleQueues: true)
             let reserved = [0, 8, 10].map { ready in
                 room.record(
                     TargetRoom.Length(ready: ready), for: room.fullMeasurement(of: target.queue, limits[0].capacity))
                 return (0..<10).count { _ in room.reserve(in: limits, propertyBytes: 0, bodyBytes: 1) == nil }
             }
-            #expect(reserved == [5, 1, 0])
+            #expect(reserved == [5, 0, 0])
         }
     }
 }

@@ -80,8 +80,9 @@ struct MessageMoverTests {
             let source = QueueSource(order, on: try await connection.openChannel(), isAutoDelete: false, start: (5, 0))
             let plan = try await MovePlan.read(order, at: broker.endpoint)
             let publishing = MoveRun.Publishing(
-                user: nil, isImpersonator: false, room: TargetRoom(source: "old"),
-                meter: QueueMeter(channel: broker.channel, endpoint: broker.endpoint))
+                user: nil, isImpersonator: false, room: TargetRoom(source: "old", fillsIdleQueues: false),
+                meter: QueueMeter(channel: broker.channel, endpoint: broker.endpoint),
+                probe: PermissionProbe(on: connection))
             let run = MoveRun(
                 order, plan, from: source, to: BrokerTarget(target), publishing: publishing,
                 safety: try SafetyCopy(plan), on: connection.eventLoop

@@ -139,7 +139,7 @@ struct SafetyCopyTests {
             let hold = try await broker.hold(QueueID(vhost: "/", name: "new")).hold
             let tally = try await broker.move(MoveOrder(from: old, to: .queue("new")))
             await hold.close()
-            #expect(tally.moved == 3 && tally.problem?.contains("and it has 7 unacknowledged") == true)
+            #expect(tally.moved == 2 && tally.problem?.contains("and it has 7 unacknowledged") == true)
             #expect(try await broker.ready("new") + broker.ready("old") == 17)
         }
     }

@@ -119,7 +119,7 @@ struct DashboardTests {
         #expect((state.dialog as? ConfirmDialog)?.mutation == .purgeQueue(QueueID(vhost: "/", name: "orders.eu")))
         _ = state.press([.escape, .backTab, "c"])
         state.enter(text: "new")
-        for case .perform(let mutation) in state.press([.enter, .enter]) {
+        for case .perform(let mutation) in state.pressAndCheck([.enter, .enter]) {
             _ = state.update(.performed(mutation, .success(.accepted)), at: state.now)
         }
         #expect(state.targetQueue?.name == "new", "before the broker lists the queue")

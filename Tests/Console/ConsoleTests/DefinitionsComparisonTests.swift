@@ -79,13 +79,6 @@ struct DefinitionsComparisonTests {
         }
     }
 
-    @Test("an import of a policy warns that messages may be dropped")
-    func policyWarning() throws {
-        let file = #"{"policies": [{"vhost": "v", "name": "p", "pattern": "", "definition": {"max-length": 1}}]}"#
-        #expect(try compare(file).messageWarning == "Policies apply at once: a limit may drop messages.")
-        #expect(try compare(exports[1]).messageWarning == nil)
-    }
-
     @Test("each difference says what an import does, and shows no password")
     func lines() throws {
         let comparison = try compare(

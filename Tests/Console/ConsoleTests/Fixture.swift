@@ -157,6 +157,9 @@ extension ConsoleState {
         return next
     }
 
+    /// Presses keys, and answers the check that they start: it finds no side effects.
+    mutating func pressAndCheck(_ keys: [Key]) -> [Effect] { answer(press(keys)) }
+
     /// Types a text, one key after the other.
     @discardableResult
     mutating func enter(text: String) -> [Effect] { press(text.map(Key.character)) }

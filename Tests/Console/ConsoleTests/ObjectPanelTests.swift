@@ -140,7 +140,7 @@ func declareExchange() throws {
     _ = state.press(["c", .enter])
     #expect(state.lines.contains { $0.contains("! an exchange needs a name") })
     _ = state.press(["n", "e", "w", .tab, .tab, .right, .right, .enter])
-    let effects = state.press([.enter])
+    let effects = state.pressAndCheck([.enter])
     #expect(
         performed(effects)
             == .declareExchange(ObjectID(vhost: "/", name: "new"), ExchangeSettings(type: "topic")))
@@ -194,7 +194,7 @@ func bindings() throws {
     _ = state.press([.tab, .tab])
     for key in "*.us.#" { _ = state.press([.character(key)]) }
     #expect(
-        performed(state.press([.enter, .enter]))
+        performed(state.pressAndCheck([.enter, .enter]))
             == .bind(BindingInfo(vhost: "/", source: "orders", destination: "orders.us", routingKey: "*.us.#")))
 }
 

@@ -44,21 +44,6 @@ private func shovelRefusals(name: String, reason: String) throws {
     #expect(state.dialog == nil && state.status?.text.contains(reason) == true)
 }
 
-@Test(
-    "the confirmation of a restart says when messages can be lost",
-    arguments: [
-        (JSONValue.object(["src-queue": "a"]), "may get them twice"),
-        (JSONValue.object(["src-queue": "a", "ack-mode": "no-ack"]), "may be lost: its ack mode is no-ack"),
-        (JSONValue.object(["src-exchange": "a"]), "Its temporary queue is deleted"),
-    ])
-private func shovelLoss(definition: JSONValue, warning: String) {
-    var report = ShovelInfo(vhost: "/", name: "s")
-    report.state = "running"
-    let parameter = ParameterInfo(vhost: "/", component: "shovel", name: "s", value: definition)
-    let shovel = ShovelInfo.list(reports: [report], parameters: [parameter])[0]
-    #expect(BlastRadius.restarting(shovel).describe("").last?.contains(warning) == true)
-}
-
 @Test("LavinMQ's shovels and links are read in its own words, and offer no restart")
 private func lavinMQForms() throws {
     var state = try console(.shovels) { monitor in
@@ -118,7 +103,7 @@ private func removingMirrors() async throws {
         #"[{"vhost":"/","name":"jobs.old","type":"classic"},{"vhost":"/","name":"jobs.new","type":"quorum"}]"#)
     let endpoint = FixtureEndpoint(version: "3.13.7", policyList: [policy], queueList: queues)
     policy.definition = policy.definition.withoutMirroring
-    let text = try await BlastRadius.setting(policy, at: endpoint).sentences(at: .zero).joined(separator: " ")
+    let text = try await Mutation.setPolicy(policy).readAnew(endpoint).get().sentences(at: .zero).joined(separator: " ")
     #expect(text.contains("on one node only: jobs.old.") && text.contains("these quorum queues: jobs.new."))
 }
 
@@ -126,9 +111,12 @@ private func removingMirrors() async throws {
 private func defaultQueueType() async throws {
     let queues: [QueueInfo] = Fixture.decoded(
         #"[{"vhost":"/","name":"old","type":"classic","durable":true},{"vhost":"/","name":"new","type":"quorum"}]"#)
-    let radius = try await BlastRadius.defaulting(
-        to: "quorum", in: "/", at: FixtureEndpoint(version: "3.13.7", queueList: queues))
+    let effects = try await SideEffects.read(
+        [.set(.vhost(VhostMetadata(name: "/", defaultQueueType: "quorum")))],
+        at: FixtureEndpoint(version: "3.13.7", queueList: queues))
     #expect(
-        radius.warnings == ["Clients that declare an existing classic queue without x-queue-type will fail (406): old."]
+        effects.sentences == [
+            "Clients that declare an existing classic queue without x-queue-type will fail (406): old."
+        ]
     )
 }

@@ -92,7 +92,7 @@ func flagsDuringUpgrade() async throws {
             endpoint.nodeList[place].running = release != nil
         }
         do throws(EndpointError) {
-            _ = try await Mutation.enableFlag("harmless").readBlastRadius(endpoint)
+            _ = try await Mutation.enableFlag("harmless").readAnew(endpoint).get()
             return nil
         } catch {
             return error.message

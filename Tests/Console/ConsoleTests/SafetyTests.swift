@@ -204,7 +204,7 @@ func bulkTyped() throws {
 @Test("a deleted queue is declared again with its settings and bindings")
 func undo() throws {
     var state = try Fixture.console(monitor: Fixture.objects())
-    _ = state.press(["u"])
+    _ = state.pressAndCheck(["u"])
     #expect(state.lines[22].contains("nothing to undo; U lists the safety copies"))
     guard case .reread(let ticket, _)? = state.press([.control("d")]).first else { return }
     var queue = Fixture.queue("invoices", "quorum", ready: 5, unacked: 0, rates: (0, 0, 0), consumers: 0)
@@ -215,7 +215,7 @@ func undo() throws {
     let delete = try #require(sent(state.press([.tab, .enter])).first)
     _ = state.update(.performed(delete, .success(.accepted)), at: state.now)
     #expect(state.lines[22].contains("u declares it again"))
-    _ = state.press(["u"])
+    _ = state.pressAndCheck(["u"])
     let settings = QueueSettings(durable: true, type: "quorum", arguments: ["x-max-length": 50_000])
     let declare = Mutation.declareQueue(queue.id, settings)
     #expect(state.press([.tab, .enter]) == [.perform(declare)])
@@ -229,7 +229,7 @@ func undoRefused() throws {
     queue.arguments = ["x-max-length": 50_000]
     let bindings = ["a", "b"].map { BindingInfo(vhost: "/", source: "x", destination: "invoices", routingKey: $0) }
     state.undoable = [.declaring(queue, bindings: bindings)]
-    _ = state.press(["u"])
+    _ = state.pressAndCheck(["u"])
     let declare = try #require(sent(state.press([.tab, .enter])).first)
     let refusal = EndpointError.refused("declaring queue 'invoices'", reason: "inequivalent arg 'x-queue-type'")
     #expect(sent(state.update(.performed(declare, .failure(refusal)), at: state.now)).isEmpty)
@@ -242,11 +242,11 @@ func undoStopped() throws {
     let queue = Fixture.queue("invoices", "classic", ready: 5, unacked: 0, rates: (0, 0, 0), consumers: 0)
     let bindings = ["a", "b"].map { BindingInfo(vhost: "/", source: "x", destination: "invoices", routingKey: $0) }
     state.undoable = [.declaring(queue, bindings: bindings)]
-    _ = state.press(["u"])
+    _ = state.pressAndCheck(["u"])
     let declare = try #require(sent(state.press([.tab, .enter])).first)
     _ = state.press([.escape])
     _ = state.update(.performed(declare, .success(.accepted)), at: state.now)
-    _ = state.press(["u"])
+    _ = state.pressAndCheck(["u"])
     #expect(state.lines.contains { $0.contains("Declare invoices again?") })
 }
 
@@ -272,12 +272,12 @@ func undoAgain() throws {
     let delete = try #require(sent(state.press([.tab, .enter])).first)
     _ = state.update(.performed(delete, .success(.accepted)), at: state.now)
     for result in [Result<MutationResult, EndpointError>.failure(.throttled(retryAfter: nil)), .success(.accepted)] {
-        _ = state.press(["u"])
+        _ = state.pressAndCheck(["u"])
         #expect(state.lines.contains { $0.contains("Declare invoices again?") })
         let declare = try #require(sent(state.press([.tab, .enter])).first)
         _ = state.update(.performed(declare, result), at: state.now)
     }
-    _ = state.press(["u"])
+    _ = state.pressAndCheck(["u"])
     #expect(state.status?.text.contains("nothing to undo; U lists the safety copies") == true)
 }
 

@@ -10,7 +10,7 @@ import Testing
 /// and harm that shows later.
 struct SideEffectTests {
     /// A RabbitMQ with one vhost.
-    private struct Broker: Inspecting {
+    private struct Broker: Inspecting, Forwarding, Configuring {
         let address = "http://mq.example:15672"
         var queueList: [QueueInfo] = []
         /// What the statistics still say of a queue, where that differs from the list without them.
@@ -20,6 +20,39 @@ struct SideEffectTests {
         var policyList: [PolicyInfo] = []
         /// Nil with the statistics switched off.
         var consumerList: [ConsumerInfo]? = []
+        /// The shovels and the upstreams. Every shovel is running.
+        var parameters: [ParameterInfo] = []
+        /// Nil without the plugin that lists them.
+        var links: [FederationLink]? = []
+        var mayReadPlugins = true
+
+        func runtimeParameters(vhost: String?) throws(EndpointError) -> [ParameterInfo] {
+            guard mayReadPlugins else { throw .forbidden("the list", tagNeeded: "monitoring") }
+            return parameters
+        }
+        func shovels() throws(EndpointError) -> [ShovelInfo] {
+            var shovels = ShovelInfo.list(
+                reports: [], parameters: try runtimeParameters(vhost: nil).filter { $0.component == "shovel" })
+            for place in shovels.indices { shovels[place].state = "running" }
+            return shovels
+        }
+        func federationLinks() throws(EndpointError) -> [FederationLink] {
+            guard let links else { throw .refused("the list", reason: "a plugin is missing") }
+            return links
+        }
+        func settings(_ kinds: [Setting.Kind], vhost: String?, name: String?) -> [Setting] { [] }
+        func definitions(vhost: String?) -> BrokerDefinitions { BrokerDefinitions() }
+
+        // A prediction must change nothing.
+        func restartShovel(_ id: ObjectID) { Issue.record() }
+        func restart(_ link: FederationLink) { Issue.record() }
+        func set(_ settings: [Setting]) { Issue.record() }
+        func clear(_ ids: [Setting.ID]) { Issue.record() }
+        func add(_ definitions: BrokerDefinitions, vhost: String?) { Issue.record() }
+
+        func predicts(_ changes: Change...) async throws -> String {
+            try await SideEffects.read(changes, at: self).sentences.joined(separator: " ")
+        }
 
         func capabilities() -> EndpointCapabilities {
             EndpointCapabilities(product: .rabbitMQ, version: "4.3.6", hasPolicies: true)
@@ -89,6 +122,7 @@ struct SideEffectTests {
                 "Also deletes 1 exclusive queue with 20 messages: own.",
                 "May delete exclusive queues whose owner the broker does not report: new.",
                 "May delete auto-delete queues whose consumers the broker does not report: temporary.",
+                "Not checked: consumers (the broker does not list them).",
             ])
     }
 
@@ -154,6 +188,8 @@ struct SideEffectTests {
         let drop = ["A length limit drops 1 message from the head of jobs."]
         #expect(try await Broker(queueList: [free], lateStatistics: [full]).says(publish) == [])
         #expect(try await Broker(queueList: [full], lateStatistics: [free]).says(publish) == drop)
+        // On RabbitMQ 4.3.6 the statistics of a queue that has just filled still say 0.
+        #expect(try await Broker(queueList: [full], lateStatistics: [queue("jobs", ready: 0)]).says(publish) == drop)
         // Without statistics RabbitMQ 3.10 names neither the settings nor the operator policy.
         var limit = policy(["max-length": 20])
         limit.isOperator = true
@@ -165,14 +201,17 @@ struct SideEffectTests {
     func policies() async throws {
         var broker = Broker(queueList: [queue("jobs") { $0.messageBytesReady = 2_000 }, queue("other")])
         let said: [([String: JSONValue], [String])] = [
-            (["max-length": 20], []),
+            (["max-length": 20, "overflow": "drop-head"], []),
             (["max-length": 5], ["A length limit drops 15 messages from the head of jobs."]),
             (["max-length-bytes": 500], ["A length limit drops about 15 messages from the head of jobs."]),
             (["message-ttl": 60_000], ["Messages expire after 60s in jobs."]),
             (["expires": 60_000], ["Queues are deleted with their messages after 60s without use: jobs."]),
             (
                 ["max-length": 5, "dead-letter-exchange": "missing"],
-                ["A length limit drops 15 messages from the head of jobs."]
+                [
+                    "A length limit drops 15 messages from the head of jobs.",
+                    "New audit finding for queue jobs: Rejected and surplus messages are dropped: the exchange missing does not exist.",
+                ]
             ),
         ]
         for (definition, sentences) in said {
@@ -180,8 +219,130 @@ struct SideEffectTests {
         }
         broker.policyList = [policy(named: "old", ["dead-letter-exchange": "dead"])]
         #expect(
-            try await broker.says(.setPolicy(policy(priority: 1, ["max-length": 99])))
+            try await broker.says(.setPolicy(policy(priority: 1, ["queue-version": 2])))
                 == ["The policy old no longer applies to jobs."])
+    }
+
+    private func federated(status: String = "running", upstream: JSONValue = ["uri": "amqp://far"]) -> Broker {
+        var events = exchange("events")
+        events.policy = "federate"
+        let link =
+            #"[{"vhost":"/","upstream":"far","type":"exchange","exchange":"events","uri":"amqp://far","status":"\#(status)"}]"#
+        return Broker(
+            exchangeList: [events],
+            policyList: [
+                PolicyInfo(
+                    vhost: "/", name: "federate", pattern: "^events", appliesTo: "all",
+                    definition: ["federation-upstream": "far"])
+            ],
+            parameters: [ParameterInfo(vhost: "/", component: "federation-upstream", name: "far", value: upstream)],
+            links: Fixture.decoded(link))
+    }
+
+    /// Seen on RabbitMQ 4.3.6.
+    @Test(
+        "whatever stops an exchange's federation link deletes its backlog, unless the link is down or its upstream keeps it"
+    )
+    func federationBacklog() async throws {
+        let broker = federated()
+        var reprioritised = broker.policyList[0]
+        reprioritised.priority = 1
+        let limits = PolicyInfo(
+            vhost: "/", name: "limits", pattern: "", appliesTo: "all", definition: ["max-length": 5])
+        let changes: [Change] = [
+            .restartLink(id("exchange events from far")), .setPolicy(reprioritised),
+            .clearPolicy(id("federate"), isOperator: false), .set(.operatorPolicy(limits)),
+            .setParameter(
+                id("far"), component: "federation-upstream",
+                value: ["uri": "amqp://other", "resource-cleanup-mode": "never"]),
+            .clearParameter(id("far"), component: "federation-upstream"), .deleteExchange(id("events")),
+            .deleteVhost("/"),
+        ]
+        var unlisted = broker
+        unlisted.links = nil
+        for change in changes {
+            #expect(
+                try await broker.predicts(change).hasPrefix(
+                    "The backlog on the upstream will be deleted (an unknown number"), "\(change)")
+            for safe in [federated(status: "error"), federated(upstream: ["resource-cleanup-mode": "never"])] {
+                #expect(try await SideEffects.read([change], at: safe).isHarmless, "\(change)")
+            }
+        }
+        #expect(try await unlisted.predicts(.setPolicy(reprioritised)).hasPrefix("The backlog"))
+        #expect(try await broker.predicts(.setPolicy(broker.policyList[0])) == "")
+        var unfederated = broker
+        unfederated.policyList = []
+        #expect(
+            try await unfederated.predicts(.setPolicy(reprioritised)).hasPrefix("New audit finding for upstream far"))
+    }
+
+    private func shovel(_ fields: [String: JSONValue]) -> ParameterInfo {
+        let uris: [String: JSONValue] = ["src-uri": "amqp://", "dest-uri": "amqp://"]
+        return ParameterInfo(vhost: "/", component: "shovel", name: "s", value: .object(uris.merging(fields) { $1 }))
+    }
+
+    @Test("a change names the shovels that it affects, and no others")
+    func shovels() async throws {
+        let binding = BindingInfo(vhost: "/", source: "events", destination: "other")
+        let delete = Change.deleteQueue(id("jobs"))
+        let restart = Change.restartShovel(id("s"))
+        let unconfirmed = shovel(["src-queue": "jobs", "ack-mode": "on-publish"]).value
+        let cases: [([String: JSONValue], Change, String?)] = [
+            (["dest-queue": "jobs"], delete, "It will keep running and drop every message."),
+            (["dest-queue": "jobs", "dest-protocol": "local"], delete, "will stop moving messages"),
+            (["dest-address": "/queues/jobs", "dest-protocol": "amqp10"], delete, "will declare jobs again"),
+            (
+                ["dest-queue": "jobs", "dest-uri": "amqp://u:p@mq:5672/%2f"], delete,
+                "queue jobs on mq:5672. If that is this broker"
+            ),
+            (["dest-queue": "jobs", "dest-uri": "amqp:///staging"], delete, nil),
+            (["src-queue": "jobs", "src-uri": "amqp://mq"], delete, nil),
+            (["src-queue": "jobs"], delete, "will declare jobs again"),
+            (["dest-exchange": "events"], .unbind(binding), "The shovel drops every message"),
+            (["src-queue": "jobs"], restart, "may arrive twice"),
+            (["src-queue": "jobs", "ack-mode": "no-ack"], restart, "may be lost, because the ack mode is no-ack"),
+            (["src-exchange": "events"], restart, "temporary queue of the shovel s is deleted"),
+            (
+                ["src-queue": "jobs"], .setParameter(id("s"), component: "shovel", value: unconfirmed),
+                "With the ack mode on-publish"
+            ),
+        ]
+        for (fields, change, words) in cases {
+            let broker = Broker(
+                queueList: [queue("jobs"), queue("other")], exchangeList: [exchange("", "direct"), exchange("events")],
+                bindingList: [binding], parameters: [shovel(fields)])
+            let said = try await broker.predicts(change)
+            #expect(words.map { said.contains($0) } ?? said.isEmpty, "\(fields): \(said)")
+        }
+    }
+
+    @Test("what the user may not read is named as not checked")
+    func notChecked() async throws {
+        let said = try await Broker(queueList: [queue("jobs")], mayReadPlugins: false).predicts(
+            .deleteQueue(id("jobs")))
+        #expect(said == "Not checked: shovels and federation links (they require the monitoring tag).")
+    }
+
+    @Test("closing a consumer with automatic acks loses its deliveries", arguments: [true, false])
+    func automaticAcks(acknowledges: Bool) async throws {
+        var consumer = ConsumerInfo(consumerTag: "tag")
+        consumer.queue = id("jobs")
+        consumer.ackRequired = acknowledges
+        consumer.channelDetails = ChannelDetails(connectionName: "client")
+        let said = try await Broker(queueList: [queue("jobs")], consumerList: [consumer]).predicts(
+            .closeConnection("client"))
+        #expect(acknowledges ? said.isEmpty : said.hasSuffix("are lost, not requeued."))
+    }
+
+    @Test("a new dead-letter queue names the policy that would empty it")
+    func deadLetterPolicy() async throws {
+        let work = QueueSettings(arguments: ["x-dead-letter-exchange": "", "x-dead-letter-routing-key": "jobs.dlq"])
+        let broker = Broker(policyList: [policy(["message-ttl": 1_000])])
+        let said = try await broker.predicts(
+            .declareQueue(id("jobs.dlq"), QueueSettings()), .declareQueue(id("jobs"), work))
+        #expect(said == "The policy cap also matches jobs.dlq, and will drop dead letters there: message-ttl=1000.")
+        #expect(try await broker.predicts(.declareQueue(id("jobs"), QueueSettings())) == "")
+        #expect(try await broker.predicts(.declareQueue(id("jobs"), work)).hasSuffix("there is no queue jobs.dlq."))
     }
 
     @Test("a form whose change has side effects leads to a confirmation, and sends nothing before")

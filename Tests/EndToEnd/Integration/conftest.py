@@ -20,6 +20,9 @@ from place import Place
 # For each test. Each round, sequence or minute that an option asks for adds a minute.
 LIMIT_MINUTES = 20
 SHARED = "WARREN_SHARED_RABBITMQS"
+# The plugins of the shared RabbitMQs, by release.
+PLUGINS = collections.defaultdict(
+    lambda: "rabbitmq_prometheus", {"4.3": "rabbitmq_prometheus,rabbitmq_shovel_management,rabbitmq_federation_management"})
 
 
 def pytest_addoption(parser):
@@ -48,7 +51,7 @@ class SharedRabbitMQs(socketserver.ThreadingMixIn, xmlrpc.server.SimpleXMLRPCSer
     def ports(self, release):
         with self.locks[release]:
             if release not in self.brokers:
-                self.brokers[release] = self.stack.enter_context(RabbitMQ(release, "--plugins", "rabbitmq_prometheus"))
+                self.brokers[release] = self.stack.enter_context(RabbitMQ(release, "--plugins", PLUGINS[release]))
                 self.brokers[release].start()
         broker = self.brokers[release]
         assert broker.is_running(), f"RabbitMQ {release} does not run: {broker.log()}"
@@ -161,7 +164,7 @@ def place(new_place, request, product):
 
 @pytest.fixture(scope="session")
 def other_clients():
-    """Installs requirements-long.txt into .build once, and makes its packages importable."""
+    """Installs requirements-long.txt into .build once, and makes its packages importable. Returns their directory."""
     requirements, folder = HERE / "requirements-long.txt", HERE.parents[2] / ".build/python-long"
     folder.mkdir(parents=True, exist_ok=True)
     with open(folder / "installed", "a+") as installed:
@@ -172,3 +175,4 @@ def other_clients():
             installed.truncate(0)
             installed.write(requirements.read_text())
     sys.path.append(str(folder))
+    return folder

@@ -1,3 +1,5 @@
+import contextlib
+import itertools
 import json
 import sys
 import uuid
@@ -30,12 +32,50 @@ class Place:
         file.write_text(json.dumps(config))
 
     def close(self):
-        self.connection.close()
+        # A test may have deleted the vhost.
+        with contextlib.suppress(pika.exceptions.AMQPError):
+            self.connection.close()
         self.broker.api("DELETE", f"vhosts/{self.vhost}")
+        self.broker.api("DELETE", f"users/{self.vhost}")
 
     def declare(self, queue, kind, **arguments):
         named = {"x-" + name.replace("_", "-"): value for name, value in arguments.items()}
         self.channel.queue_declare(queue, durable=True, arguments={"x-queue-type": kind, **named})
+
+    def api(self, verb, kind, rest="", body=None):
+        """A request about this vhost that must succeed."""
+        status, answer = self.broker.api(verb, f"{kind}/{self.vhost}{rest}", body)
+        assert status < 300, answer
+        return answer
+
+    def policy(self, name, pattern, definition, priority=0, apply_to="queues"):
+        self.api("PUT", "policies", f"/{name}", {"pattern": pattern, "apply-to": apply_to, "priority": priority, "definition": definition})
+
+    def bind(self, queue, exchange, key="#"):
+        """Declares the topic exchange too."""
+        self.channel.exchange_declare(exchange, "topic", durable=True)
+        self.channel.queue_bind(queue, exchange, key)
+
+    def publish(self, key, count, exchange="", **properties):
+        """The bodies are the key and a number. Returns once the broker has all of them."""
+        with self.connection.channel() as channel:
+            channel.tx_select()
+            for number in range(count):
+                channel.basic_publish(exchange, key, f"{key} {number}", pika.BasicProperties(delivery_mode=2, **properties))
+            channel.tx_commit()
+
+    def take(self, queue):
+        """Removes the ready messages, and returns the method, the properties and the body of each."""
+        return list(itertools.takewhile(lambda got: got[0], iter(lambda: self.channel.basic_get(queue, auto_ack=True), None)))
+
+    def log_in_as_operator(self, write=".*", tags="monitoring"):
+        """From now on `warren` is a user who is no administrator, and who has the name of the vhost."""
+        self.api("PUT", "users", body={"password": "secret", "tags": tags})
+        self.api("PUT", "permissions", f"/{self.vhost}", {"configure": ".*", "write": write, "read": ".*"})
+        self.environment.update(WARREN_USER=self.vhost, WARREN_PASSWORD="secret")
+
+    def warren(self, *words):
+        return run(*tethered([self.binary, *words, "--context", self.vhost], self.environment), seconds=600)
 
     def ready(self, queue):
         return self.channel.queue_declare(queue, passive=True).method.message_count

@@ -58,16 +58,9 @@ class Shop:
     def __init__(self, place):
         self.place, self.channel, self.relay = place, place.channel, Relay(place.broker)
         place.configure(url=f"http://127.0.0.1:{self.relay.server_port}")
+        self.api, self.policy = place.api, place.policy
         self.policy("ha", "^jobs", {**MIRRORS, **LIMITS})
         self.channel.exchange_declare("shop", "topic", durable=True)
-
-    def api(self, verb, kind, rest="", body=None):
-        status, answer = self.place.broker.api(verb, f"{kind}/{self.place.vhost}{rest}", body)
-        assert status < 300, answer
-        return answer
-
-    def policy(self, name, pattern, definition):
-        self.api("PUT", "policies", f"/{name}", {"pattern": pattern, "apply-to": "queues", "definition": definition})
 
     def fill(self, queue, count, **arguments):
         """Returns the routing key and body of each message. Some have the queue's own name as their key."""

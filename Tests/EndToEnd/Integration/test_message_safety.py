@@ -4,6 +4,8 @@ Each case builds the same random queues in two virtual hosts. `warren messages` 
 twin. Then every message is rejected or consumed once more, and both must have their messages in the same places.
 The console's dialogs show the same notices, and its keys run the same code.
 
+A busy case has no twin, because its clients race each other. It accounts for every message instead.
+
 A failure names its case; `--seed CASE --rounds 1` replays it.
 """
 import collections
@@ -19,6 +21,7 @@ import pika
 import pytest
 
 from brokers import eventually
+from live import Publisher
 from place import Place
 
 HOUR_MS, SHORT_MS, DELAY_MS = 3_600_000, 1_000, 100
@@ -144,7 +147,9 @@ class Case:
         has_limit = source.kind == "quorum" and self.release in ("4.0", "4.2")
         # On 4.3, the dead letters of one quorum queue may arrive in another with more than the default limit.
         inherits_count = self.release == "4.3" and self.source == "dead" and source.kind == target.kind == "quorum"
-        return not (source.settings or target.settings or has_limit or inherits_count or self.has_trap)
+        # A message that goes back to `work` cannot keep an exchange that also leads to `audit`.
+        loses_retries = self.is_audited and self.action in ("take and restore", "send back")
+        return not (source.settings or target.settings or has_limit or inherits_count or self.has_trap or loses_retries)
 
 
 Delivery = collections.namedtuple("Delivery", "name queue key tag")
@@ -252,9 +257,86 @@ def check(case, subject, twin):
     return seen | ({"rejected again"} if failing else set())
 
 
-def run_cases(broker, release, binary, folder, numbers):
+class BusyCase(Case):
+    """Messages enter `work` through `shop` or by its name, and their dead letters go to `dead`. An action is done twice,
+    perhaps with few rights, beside a live publisher and beside a second operator who does the same."""
+
+    def __init__(self, number, release):
+        self.number, self.release = number, release
+        rng = random.Random(number)
+        self.action = rng.choice(["convert", "convert", "look", "take and restore", "move", "send back"])
+        self.kind = "classic" if self.action == "convert" else rng.choice(["classic", "quorum"])
+        # Nothing for an administrator.
+        self.write = rng.choice([None, None, ".*", "^(?!shop)", "^(?!amq)"])
+        self.is_audited, self.is_live, self.has_rival, self.readdresses, self.is_fragile = (rng.random() < 0.4 for _ in range(5))
+        self.counts = {key: rng.randint(1, 20) for key in KEYS[:3]}
+
+    def build(self, place):
+        place.declare("work", self.kind, dead_letter_exchange="", dead_letter_routing_key="dead")
+        place.declare("dead", "quorum", **({"delivery_limit": 0} if self.is_fragile else {}))
+        for name in "other", "audit":
+            place.declare(name, "classic")
+        place.bind("work", "shop", "order.*")
+        place.bind("audit", "shop", "*.paid" if self.is_audited else "refund.*")
+        for key, count in self.counts.items():
+            place.publish(key, count, "" if key == "work" else "shop")
+        if self.action == "send back":
+            place.read("work", sum(self.counts.values()), then="reject")
+            place.wait("dead", sum(self.counts.values()))
+        if self.write:
+            place.log_in_as_operator(self.write)
+
+    def act(self, place, operator):
+        file = place.folder / f"taken by {operator}"
+        commands = {
+            "convert": [["convert", "work", *["--allow-readdressing"] * self.readdresses]] * 2,
+            "look": [["save", "work", place.folder / f"look {operator} {turn}"] for turn in range(2)],
+            "take and restore": [["save", "work", file, "--take"], ["restore", file]] * 2,
+            "move": [["move", "work", "--to", "other"]] * 2,
+            "send back": [["move", "dead", "--to-origin"]] * 2}[self.action]
+        return [place.messages(*words, "--yes") for words in commands]
+
+
+def check_busy(case, place, _):
+    case.build(place)
+    publisher = Publisher(place.uri, "shop", "order.live")
+    with contextlib.ExitStack() as clients, concurrent.futures.ThreadPoolExecutor() as pool:
+        operators = [pool.submit(case.act, place, operator) for operator in range(1 + case.has_rival)]
+        if case.is_live and case.action == "convert":
+            # A conversion does not begin while the queue gets messages.
+            eventually(lambda: operators[0].done() or place.broker.api("GET", f"queues/{place.vhost}/warren.convert.work")[0] == 200, "the conversion")
+        if case.is_live:
+            clients.enter_context(publisher)
+        done = [result for operator in operators for result in operator.result()]
+    said = "".join(result.stderr + result.stdout for result in done)
+    assert all(result.returncode >= 0 for result in done), said
+    is_unhindered = case.write in (None, ".*") and not case.has_rival and (case.readdresses or not case.is_audited)
+    assert not is_unhindered or all(result.returncode == 0 for result in done), said
+
+    # Every message exists once.
+    sent = {f"{key} {number}" for key, count in case.counts.items() for number in range(count)} | {body.decode() for body in publisher.confirmed}
+    in_work = place.take("work")
+    found = collections.Counter(body.decode() for _, _, body in in_work + place.take("other") + place.take("dead"))
+    in_files = saved(*place.folder.glob("taken by *")) if "no write permission" in said else set()
+    assert set(found) <= sent <= {*found, *in_files} and not publisher.returned, f"{sent ^ set(found)}; {said}"
+    doubled = [name for name, count in found.items() if count > 1]
+    assert all(name.startswith("live") and "may be duplicated" in said for name in doubled), f"{doubled}; {said}"
+    assert len(place.take("audit")) == case.counts["order.paid"] * case.is_audited, said
+
+    # A consumer retries each message through its exchange and key.
+    place.channel.confirm_delivery()
+    for method, _, body in in_work:
+        place.channel.basic_publish(method.exchange, method.routing_key, body)
+    loses_retries = place.ready("work") < len(in_work)
+    if loses_retries:
+        assert case.is_audited or case.write == "^(?!shop)", said
+        assert re.search("retr(y|ies)", said) and (case.action != "convert" or case.readdresses), said
+    return {case.action, *["announced loss of retries"] * loses_retries, *["refused"] * any(result.returncode for result in done)}
+
+
+def run_cases(broker, release, binary, folder, numbers, kind=Case, check=check):
     def run(number):
-        case = Case(number, release)
+        case = kind(number, release)
         (folder / str(number)).mkdir()
         with contextlib.ExitStack() as stack:
             subject, twin = (stack.enter_context(contextlib.closing(Place(broker, binary, folder / str(number)))) for _ in range(2))
@@ -279,6 +361,14 @@ def test_on_warren_every_message_is_where_its_twin_is_or_in_a_copy_or_its_loss_w
 @pytest.mark.parametrize("release", ["3.13", "4.2", "4.3"], indirect=True)
 def test_on_rabbitmq_every_message_is_where_its_twin_is_or_in_a_copy_or_its_loss_was_named(rabbitmq, release, binary, tmp_path, seed, pytestconfig):
     run_cases(rabbitmq, release, binary, tmp_path, range(seed, seed + (pytestconfig.option.rounds or 300)))
+
+
+@pytest.mark.parametrize("product, release, cases", [
+    ("warren", "3.10", 6), *(pytest.param(*broker, 100, marks=pytest.mark.long) for broker in [("warren", "3.10"), ("rabbitmq", "3.13"), ("rabbitmq", "4.3")])],
+    indirect=["release"])
+def test_on_a_busy_broker_every_message_exists_once_and_can_be_retried(product, release, cases, request, binary, tmp_path, seed, pytestconfig):
+    numbers = range(seed, seed + (pytestconfig.option.rounds or cases))
+    run_cases(request.getfixturevalue(product), release, binary, tmp_path, numbers, BusyCase, check_busy)
 
 
 @pytest.mark.long

@@ -15,8 +15,13 @@ struct TwinTests {
     private static let releases = (ProcessInfo.processInfo.environment["WARREN_AUDIT_RABBITMQ"] ?? "")
         .split(separator: " ").compactMap { RabbitMQRelease(rawValue: String($0)) }
 
-    @Test("every rule has twins")
-    func areComplete() { #expect(Set(RuleFixture.all.map(\.rule)) == Set(Rule.allCases)) }
+    @Test("every rule has twins, except those that need a plugin and are tested in SideEffectTests")
+    func areComplete() {
+        #expect(
+            Set(Rule.allCases).subtracting(RuleFixture.all.map(\.rule)) == [
+                .shovelWithoutTarget, .forwardingUnconfirmed, .backlogDeleted,
+            ])
+    }
 
     @Test("on the embedded cluster")
     func embedded() async throws {

@@ -59,7 +59,7 @@ struct BulkRun: Sendable {
             firstError = firstError ?? error.message
             // Each further change would wait as long, and might be carried out at any later time.
             if error.leavesResultUnknown { stop(because: "the last result is unknown") }
-            // The object was not restored. If another object has its name now, the next steps must not change that one.
+            // The object was not restored. The next steps depend on it.
             if undo != nil, done == 1 || sent?.job != nil {
                 isRestored = false
                 stop()

@@ -63,9 +63,9 @@ extension ConsoleState {
     }
 
     /// Opens the dialog that confirms a change, and reads the object of the change again.
-    mutating func confirm(_ mutation: Mutation) -> [Effect] {
+    mutating func confirm(_ mutation: Mutation, followsForm: Bool = false) -> [Effect] {
         let ticket = nextTicket()
-        dialog = ConfirmDialog(mutation, at: now, ticket: ticket)
+        dialog = ConfirmDialog(mutation, followsForm: followsForm, at: now, ticket: ticket)
         return [.reread(ticket, mutation)]
     }
 

@@ -1,3 +1,5 @@
+import WarrenChanges
+
 /// Several changes at once: those of all marked rows, and the steps of an undo.
 extension ConsoleState {
 
@@ -14,11 +16,13 @@ extension ConsoleState {
 
     /// Reads what the open question needs to know, once for each state of its switch.
     mutating func settleBulkDialog() -> [Effect] {
-        guard var question = dialog as? BulkDialog, question.ticket == nil, let read = question.variant.read,
+        guard var question = dialog as? BulkDialog, question.ticket == nil, case .pending = question.lookup,
             var all = question.mutations.first
         else { return [] }
         let ticket = nextTicket()
-        (question.ticket, all.readBlastRadius) = (ticket, read)
+        question.ticket = ticket
+        all.changes = question.mutations.flatMap(\.changes)
+        all.readBlastRadius = { _, effects in BlastRadius { _ in effects.planDetails } }
         dialog = question
         return [.reread(ticket, all)]
     }
@@ -30,8 +34,7 @@ extension ConsoleState {
         if let refusal = undo.refusal ?? undo.steps.compactMap({ $0.refusal(self) }).first {
             return status = .note("undo: \(refusal)")
         }
-        var steps = BulkDialog.Variant(mutations: undo.steps) { _ in undo.sentences }
-        if undo.steps.last?.job != nil { steps.read = undo.readWarnings }
+        let steps = BulkDialog.Variant(mutations: undo.steps) { _ in undo.sentences }
         ask(BulkDialog(undo.question, button: undo.button, steps, undo: undo, at: now))
     }
 

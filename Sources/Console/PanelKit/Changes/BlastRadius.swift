@@ -52,10 +52,17 @@ package struct BlastRadius: Sendable {
     package func sentences(at now: Duration) -> [String] { phrases(at: now).map(\.text) }
 
     /// The warnings and the side effects.
-    var unexpected: [Phrase] { warnings.map { ($0, .warning) } + effects.sentences.map { ($0, .text) } }
+    var unexpected: [Phrase] {
+        let role: ThemeRole = effects.endangersMessages ? .warning : .text
+        return (warnings + effects.planWarnings).map { ($0, .warning) } + effects.sentences.map { ($0, role) }
+    }
+
+    /// Whether there is nothing to ask the user about, besides the change itself.
+    package var isHarmless: Bool { effects.isHarmless && warnings.isEmpty && !needsTypedName }
 
     /// Whether the change and its side effects destroy many messages; nil if the broker does not provide the number.
     var losesManyMessages: Bool? {
-        lostMessages.map { [$0, effects.lostMessages].saturatedSum > Self.typedNameLimit }
+        guard !effects.losesUncountedMessages else { return nil }
+        return lostMessages.map { [$0, effects.lostMessages].saturatedSum > Self.typedNameLimit }
     }
 }

@@ -1,3 +1,4 @@
+import WarrenChanges
 import WarrenMessagesModel
 
 /// The confirmation of several changes at once: what they hit together, with the numbers from the list.
@@ -9,16 +10,17 @@ package struct BulkDialog: Sendable {
         package let mutations: [Mutation]
         /// Why the number of queues must be typed; nil if a key is enough.
         package var typingReason: String?
-        /// Reads the side effects and warnings of all changes together; nil if they have none.
-        package var read: (@Sendable (any Inspecting) async throws(EndpointError) -> BlastRadius)?
         /// What the changes do, for the age of the figures as text.
         package let words: @Sendable (_ age: String) -> [String]
 
         package init(
             mutations: [Mutation], typingReason: String? = nil,
-            read: (@Sendable (any Inspecting) async throws(EndpointError) -> BlastRadius)? = nil,
             words: @escaping @Sendable (_ age: String) -> [String]
-        ) { (self.mutations, self.typingReason, self.read, self.words) = (mutations, typingReason, read, words) }
+        ) {
+            self.mutations = mutations
+            self.typingReason = typingReason
+            self.words = words
+        }
     }
 
     package let title: String
@@ -34,7 +36,7 @@ package struct BulkDialog: Sendable {
     /// The undo that these changes carry out; nil if they are no undo.
     package let undo: Undo?
     package let openedAt: Duration
-    /// The request for ``Variant/read``; nil until it is sent.
+    /// The request for the side effects; nil until it is sent.
     package var ticket: Ticket?
     package var lookup: ConfirmDialog.Lookup
     package private(set) var focus = Focus.cancel
@@ -50,8 +52,16 @@ package struct BulkDialog: Sendable {
         lookup = variant.firstLookup
     }
 
-    package var mutations: [Mutation] { variant.mutations }
-    package var typingReason: String? { variant.typingReason }
+    package var mutations: [Mutation] {
+        guard case .known(let radius) = lookup else { return variant.mutations }
+        return variant.mutations.map { $0.confirmed(after: radius) }
+    }
+
+    package var typingReason: String? {
+        if case .known(let radius) = lookup, radius.needsTypedName { return "Messages may be lost" }
+        return variant.typingReason
+    }
+
     package var takesYes: Bool { typingReason == nil }
 
     package var canConfirm: Bool {
@@ -111,5 +121,7 @@ package struct BulkDialog: Sendable {
 }
 
 extension BulkDialog.Variant {
-    fileprivate var firstLookup: ConfirmDialog.Lookup { read == nil ? .known(BlastRadius { _ in [] }) : .pending }
+    fileprivate var firstLookup: ConfirmDialog.Lookup {
+        SideEffects.areRuledOut(for: mutations.flatMap(\.changes)) ? .known(BlastRadius { _ in [] }) : .pending
+    }
 }

@@ -49,7 +49,11 @@ package struct ConfirmDialog: Sendable {
     /// Whether to tell the user that pasted text is refused.
     package private(set) var refusedPaste = false
 
-    package init(_ mutation: Mutation, at now: Duration, ticket: Ticket) {
+    /// Whether the user has already submitted the change in a form, so that only side effects are worth a question.
+    private let followsForm: Bool
+
+    package init(_ mutation: Mutation, followsForm: Bool = false, at now: Duration, ticket: Ticket) {
+        self.followsForm = followsForm
         self.mutation = mutation
         openedAt = now
         self.ticket = ticket
@@ -65,9 +69,7 @@ package struct ConfirmDialog: Sendable {
 
     /// The change to send, with the way to undo it.
     package var confirmed: Mutation {
-        var confirmed = mutation
-        if case .known(let radius) = lookup { confirmed.undo = radius.undo }
-        return confirmed
+        if case .known(let radius) = lookup { mutation.confirmed(after: radius) } else { mutation }
     }
 
     /// What can have the focus now, in the order of Tab.
@@ -97,10 +99,10 @@ package struct ConfirmDialog: Sendable {
 
     /// Whether the dialog was opened only to look for side effects, and the first reading has found none.
     package func isNeedless(after result: Result<BlastRadius, EndpointError>) -> Bool {
-        guard mutation.asksOnSideEffects, case .pending = lookup, case .success(let radius) = result else {
+        guard followsForm, case .pending = lookup, case .success(let radius) = result else {
             return false
         }
-        return radius.effects.isEmpty && radius.warnings.isEmpty && !radius.needsTypedName
+        return radius.isHarmless
     }
 
     /// The object was read.

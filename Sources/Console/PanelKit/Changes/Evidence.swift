@@ -53,7 +53,7 @@ extension Mutation {
         case .user(let name): return try await !endpoint.configuring.settings([.user], vhost: nil, name: name).isEmpty
         case .vhost(let name): return try await endpoint.vhosts().contains { $0.name === name }
         case .targetIsGone:
-            _ = try await readBlastRadius(endpoint)
+            _ = try await readBlastRadius(endpoint, .empty)
             return false
         }
     }

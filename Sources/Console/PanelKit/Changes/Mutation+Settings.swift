@@ -1,4 +1,4 @@
-import WarrenChanges
+package import WarrenChanges
 
 // What the panels of users, permissions, vhosts, parameters and definitions share.
 
@@ -11,9 +11,9 @@ extension Mutation {
         let (verb, inProgress) = id.kind == .user ? ("delete", "Deleting") : ("clear", "Clearing")
         return Mutation(
             words: Words(verb: verb, inProgress: inProgress, noun: noun, title: title ?? id.name),
-            target: ObjectID(vhost: id.vhost, name: id.name),
+            target: ObjectID(vhost: id.vhost, name: id.name), changes: [.clear(id)],
             logged: id.detail.map { ["exchange": .string($0)] } ?? [:],
-            readBlastRadius: read,
+            readBlastRadius: { endpoint, _ throws(EndpointError) in try await read(endpoint) },
             perform: { context throws(EndpointError) in
                 try await context.endpoint.configuring.clear([id])
                 return .accepted
@@ -58,6 +58,10 @@ package struct LimitChanges: Hashable, Sendable {
             }
             if Int(value) != old { changed.append(LimitInfo(owner: owner, name: name, value: Int(value))) }
         }
+    }
+
+    package func changes(as setting: (LimitInfo) -> Setting) -> [Change] {
+        changed.map { .set(setting($0)) } + removed.map { .clear(setting($0).id) }
     }
 
     /// For the action log: the new values, and null for a limit that ends.

@@ -11,16 +11,16 @@ package struct Mutation: Sendable {
     package let words: Words
     /// The object that is changed. Its vhost is empty if it belongs to none, such as a connection.
     package let target: ObjectID
+    /// What it does to the broker, for the check of its ``SideEffects``. Empty only if it leaves the broker as it is.
+    package var changes: [Change]
     package var kind: Kind
     /// Its settings for the action log. Never a message body: it may be confidential.
     package var logged: [String: JSONValue]
     /// What is sent, if ``logged`` leaves out a part of it. Only used to compare two changes.
     package var request: (any Hashable & Sendable)?
-    /// Reads from the broker what the change would affect, for the confirmation.
-    package var readBlastRadius: @Sendable (any Inspecting) async throws(EndpointError) -> BlastRadius
-    /// Whether its form leads to a confirmation if ``readBlastRadius`` finds side effects or warnings, or asks for the name.
-    package var asksOnSideEffects: Bool
-    /// Whether its form shows the result of ``readBlastRadius`` itself, which then replaces that confirmation.
+    /// Reads the object itself, and says what happens to it. ``readAnew(_:)`` adds the side effects to the result.
+    package var readBlastRadius: Describe
+    /// Whether its form shows the result of ``readBlastRadius`` itself, which then replaces a confirmation.
     package var hasPreview: Bool
     /// Switches in the confirmation.
     package var options: [Option]
@@ -33,6 +33,8 @@ package struct Mutation: Sendable {
     package var willStart: @Sendable (any PanelContext) -> [PanelEffect]
     /// Makes the change.
     package var perform: Work
+    /// Takes the place of ``perform`` once the user has given the ``SideEffects/needsOwnConfirmation`` confirmation.
+    package var performAtOwnRisk: Work?
     /// How to find out later whether the change was made, if the broker does not answer; nil if no state shows that.
     package var evidence: Evidence?
     /// Whether ``perform`` only reads from the broker, so that a read-only or locked console allows it.
@@ -51,11 +53,11 @@ package struct Mutation: Sendable {
     package var undo: Undo?
 
     package init(
-        words: Words, target: ObjectID, kind: Kind = .other, logged: [String: JSONValue] = [:],
+        words: Words, target: ObjectID, changes: [Change], kind: Kind = .other, logged: [String: JSONValue] = [:],
         request: (any Hashable & Sendable)? = nil,
-        readBlastRadius: @escaping @Sendable (any Inspecting) async throws(EndpointError) -> BlastRadius = { _ in
+        readBlastRadius: @escaping Describe = { _, _ in
             BlastRadius { _ in [] }
-        }, asksOnSideEffects: Bool = false, hasPreview: Bool = false, options: [Option] = [],
+        }, hasPreview: Bool = false, options: [Option] = [],
         resources: Set<Resource> = [], refusal: @escaping @Sendable (any PanelContext) -> String? = { _ in nil },
         willStart: @escaping @Sendable (any PanelContext) -> [PanelEffect] = { _ in [] }, perform: @escaping Work,
         evidence: Evidence? = nil, onlyReads: Bool = false, usesAMQP: Bool = false, job: Job? = nil,
@@ -64,15 +66,17 @@ package struct Mutation: Sendable {
         }, creates: ObjectRef? = nil, removes: ObjectRef? = nil, undo: Undo? = nil
     ) {
         (self.words, self.target, self.kind, self.logged) = (words, target, kind, logged)
-        (self.request, self.readBlastRadius, self.asksOnSideEffects, self.hasPreview) = (
-            request, readBlastRadius, asksOnSideEffects, hasPreview
-        )
+        self.changes = changes
+        self.request = request
+        self.readBlastRadius = readBlastRadius
+        self.hasPreview = hasPreview
         (self.options, self.resources, self.refusal, self.willStart) = (options, resources, refusal, willStart)
         (self.perform, self.evidence, self.onlyReads, self.usesAMQP) = (perform, evidence, onlyReads, usesAMQP)
         (self.job, self.didEnd, self.creates, self.removes) = (job, didEnd, creates, removes)
         self.undo = undo
     }
 
+    package typealias Describe = @Sendable (any Inspecting, SideEffects) async throws(EndpointError) -> BlastRadius
     package typealias Work = @Sendable (BrokerServices) async throws(EndpointError) -> MutationResult
 
     /// The changes that other parts of the console must recognise, however they are carried out.
@@ -119,9 +123,23 @@ package struct Mutation: Sendable {
         }
     }
 
-    /// Runs ``readBlastRadius``.
+    /// The change to send after the user has confirmed what was read.
+    package func confirmed(after radius: BlastRadius) -> Mutation {
+        var confirmed = self
+        confirmed.undo = radius.undo
+        if radius.effects.needsOwnConfirmation { confirmed.perform = performAtOwnRisk ?? perform }
+        return confirmed
+    }
+
+    /// Reads everything that a confirmation shows.
     package func readAnew(_ endpoint: any Inspecting) async -> Result<BlastRadius, EndpointError> {
-        do throws(EndpointError) { return .success(try await readBlastRadius(endpoint)) } catch {
+        do throws(EndpointError) {
+            let effects = try await SideEffects.read(changes, at: endpoint)
+            var radius = try await readBlastRadius(endpoint, effects)
+            radius.effects = effects
+            if effects.needsOwnConfirmation { radius.needsTypedName = true }
+            return .success(radius)
+        } catch {
             return .failure(error)
         }
     }
@@ -178,7 +196,7 @@ extension Mutation {
     /// The same change for a form that shows what it will do. If that was not shown in time, it asks about any warning.
     package var withPreview: Mutation {
         var mutation = self
-        (mutation.hasPreview, mutation.asksOnSideEffects) = (true, true)
+        mutation.hasPreview = true
         return mutation
     }
 }

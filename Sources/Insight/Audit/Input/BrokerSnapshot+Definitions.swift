@@ -1,4 +1,5 @@
 package import WarrenManagementModel
+import WarrenTopology
 
 extension BrokerSnapshot {
     /// The broker that a file of definitions would make. Its defaults are those of the RabbitMQ that wrote the file, or
@@ -49,6 +50,10 @@ extension BrokerSnapshot {
                     vhost: shovel.vhost ?? unnamed, source: source, destination: "of the shovel \(shovel.name)",
                     routingKey: fields["src-exchange-key"]?.stringValue ?? ""))
         }
+        let parameters = (definitions.parameters ?? []).map {
+            ParameterInfo(vhost: $0.vhost ?? unnamed, component: $0.component, name: $0.name, value: $0.value)
+        }
+        forwarders = Forwarders(parameters: parameters)
         addStandardExchanges()
         leftOut = index.leftOut
         guard let only else { return }

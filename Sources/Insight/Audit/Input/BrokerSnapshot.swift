@@ -1,4 +1,5 @@
 package import WarrenManagementModel
+import WarrenTopology
 
 /// Everything that the audit knows of a broker: what its management API lists, or what a file of definitions declares.
 package struct BrokerSnapshot: Sendable {
@@ -17,6 +18,7 @@ package struct BrokerSnapshot: Sendable {
     var consumers: [ConsumerInfo]?
     var channels: [ChannelInfo] = []
     var nodes: [NodeInfo] = []
+    var forwarders = Forwarders()
     /// The parts of the broker that could not be read, in sentences. With a gap the broker gets no grade.
     var gaps: [String] = []
     /// The policies of a file that could not be matched to its queues and exchanges.
@@ -48,6 +50,10 @@ package struct BrokerSnapshot: Sendable {
         survey.policies = try await endpoint.allPolicies(vhost: vhost)
         survey.nodes =
             try await survey.optional("Nodes") { () throws(EndpointError) in try await endpoint.nodes() } ?? []
+        survey.forwarders = try await .read(at: endpoint)
+        if !survey.forwarders.isReadable {
+            survey.gaps.append("Shovels and federation links were not checked: they require the monitoring tag.")
+        }
         let overview = try await endpoint.overview()
         if overview.statisticsDisabled == true {
             survey.gaps.append("Clients and messages were not checked: the broker keeps no statistics.")

@@ -1,4 +1,5 @@
 import WarrenManagementModel
+import WarrenTopology
 
 /// A queue with the settings that are in force: its arguments, its policies and the broker's defaults together.
 final class QueueFacts {
@@ -41,7 +42,9 @@ final class QueueFacts {
         (self.info, self.kind, policy) = (info, kind, policies.definition(of: info))
         rules = QueueRules(type: type ?? .classic, arguments: info.arguments, policy: policy)
         guard kind == .quorum || kind == .classic && broker.product == .lavinMQ else { return }
-        deliveryLimit = rules.deliveryLimit(on: broker)
+        deliveryLimit = rules.deliveryLimit(on: broker).flatMap {
+            $0 < QueueBehaviour.unreachableDeliveryLimit ? $0 : nil
+        }
     }
 
     /// Whether the declaration has a setting, so that no policy can change it.

@@ -19,6 +19,14 @@ package struct Finding: Hashable, Sendable {
     /// The queues whose grades it lowers.
     package var queues: [QueueID] = []
 
+    /// What stays the same from one audit to the next.
+    struct Key: Hashable {
+        let rule: Rule
+        let subject: Subject
+    }
+
+    var key: Key { Key(rule: rule, subject: subject) }
+
     /// An object of the broker.
     package struct Subject: Hashable, Sendable {
         package let kind: Path.Kind
@@ -35,7 +43,7 @@ package struct Path: Hashable, Sendable {
     /// What a step is.
     package enum Kind: String, Sendable {
         /// Objects with a name.
-        case publisher, exchange, queue, consumer, node
+        case publisher, exchange, queue, consumer, node, shovel, upstream
         /// The end of the way, in words: "2 consumers", "no queue".
         case end
 

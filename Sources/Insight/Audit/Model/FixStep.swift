@@ -10,7 +10,7 @@ package enum FixStep: Hashable, Sendable {
     case bind(BindingInfo)
     /// Sets a policy for one object. Only one policy applies to an object, so the new one repeats the settings of the
     /// one that applied before. `seen` are the policies of the vhost at the time of the audit.
-    case setPolicy(PolicyInfo, replacing: String?, seen: [PolicyInfo])
+    case setPolicy(PolicyInfo, seen: [PolicyInfo])
     /// Adds a member of a quorum queue on a node.
     case addMember(QueueID, node: String)
     /// Copies the messages of a mirrored queue to its mirrors.
@@ -29,7 +29,7 @@ package enum FixStep: Hashable, Sendable {
         case .bind(let binding):
             let key = binding.routingKey.isEmpty ? "" : " with the key \(binding.routingKey)"
             return "Binds \(binding.destination) to \(binding.source)\(key)."
-        case .setPolicy(let policy, let old, _):
+        case .setPolicy(let policy, _):
             let settings = policy.definition.sorted { $0.key < $1.key }.map { key, value in
                 "\(key)=\(value == "" ? "\"\"" : "\(value)")"
             }
@@ -37,7 +37,6 @@ package enum FixStep: Hashable, Sendable {
             return "Sets the policy \(policy.name) with the highest priority: \(settings.joined(separator: " "))."
                 + (refuses
                     ? " At a length limit the queue refuses messages; publishers without confirms lose them." : "")
-                + (old.map { " Later changes to the policy \($0) no longer apply here." } ?? "")
         case .addMember(let id, let node): return "Adds a member to \(id.name) on \(node)."
         case .synchronise(let id): return "Copies \(id.name) to its mirrors. The queue is blocked meanwhile."
         case .spreadLeaders: return "Spreads the leaders over the nodes."
@@ -55,7 +54,7 @@ package enum FixStep: Hashable, Sendable {
 
     /// - Throws: `EndpointError.notBegun` if the change would undo a change of policies since the audit.
     package func checkCurrent(at endpoint: any Inspecting) async throws(EndpointError) {
-        guard case .setPolicy(let policy, _, let seen) = self,
+        guard case .setPolicy(let policy, let seen) = self,
             Set(try await endpoint.policies(vhost: policy.vhost)) != Set(seen)
         else { return }
         throw .notBegun("the change", reason: "policies have changed since the audit; run it again")
@@ -77,7 +76,7 @@ package enum FixStep: Hashable, Sendable {
             try await endpoint.declareExchange(
                 vhost: id.vhost, name: id.name, settings: ExchangeSettings(type: "fanout"))
         case .bind(let binding): try await endpoint.bind(binding)
-        case .setPolicy(let policy, _, _): try await endpoint.setPolicy(policy)
+        case .setPolicy(let policy, _): try await endpoint.setPolicy(policy)
         case .addMember(let id, let node):
             try await Self.addMember(of: id, on: node, at: try able((any ReplicaInspecting).self))
         case .synchronise(let id):

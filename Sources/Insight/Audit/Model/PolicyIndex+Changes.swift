@@ -10,7 +10,7 @@ extension PolicyIndex {
         let policy = PolicyInfo(
             vhost: id.vhost, name: name, pattern: PolicyInfo.pattern(only: id.name), appliesTo: kind,
             priority: top == .max ? top : top + 1, definition: definition(old, in: id.vhost).merging(settings) { $1 })
-        return .setPolicy(policy, replacing: old === name ? nil : old, seen: ordinary[id.vhost.exact] ?? [])
+        return .setPolicy(policy, seen: ordinary[id.vhost.exact] ?? [])
     }
 
 }

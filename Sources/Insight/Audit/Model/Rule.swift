@@ -30,6 +30,10 @@ package enum Rule: String, CaseIterable, Sendable, Codable {
     case autoAck = "auto-ack"
     case noPrefetch = "no-prefetch"
 
+    // In a shovel or a federation link.
+    case shovelWithoutTarget = "shovel-without-target"
+    case forwardingUnconfirmed = "forwarding-unconfirmed"
+    case backlogDeleted = "backlog-deleted-on-restart"
     // When a node fails.
     case queueDown = "queue-down"
     case singleCopy = "single-copy"
@@ -62,6 +66,9 @@ package enum Rule: String, CaseIterable, Sendable, Codable {
         case .deadLetterAtMostOnce: "A quorum queue dead-letters without waiting for a confirm."
         case .autoAck: "A consumer uses automatic acks."
         case .noPrefetch: "A consumer has no prefetch."
+        case .shovelWithoutTarget: "A shovel's messages reach no queue."
+        case .forwardingUnconfirmed: "A shovel or a federation link does not wait for confirms."
+        case .backlogDeleted: "A shovel or a federation link deletes its backlog when it restarts."
         case .queueDown: "A queue is down, or has lost its majority."
         case .singleCopy: "A classic queue is stored on only one node of the cluster."
         case .oneMember: "A quorum queue or stream has only one member in the cluster."
@@ -76,9 +83,12 @@ package enum Rule: String, CaseIterable, Sendable, Codable {
     /// The drill that shows the loss.
     package var drill: Drill {
         switch self {
-        case .noConfirms, .unroutableDropped, .unboundExchange, .brokenAlternate: .confirms
+        case .noConfirms, .unroutableDropped, .unboundExchange, .brokenAlternate, .shovelWithoutTarget,
+            .forwardingUnconfirmed:
+            .confirms
         case .transientExchange, .transientQueue, .transientMessages, .autoDeleteQueue, .queueExpiry, .dropHead,
-            .messageExpiry, .deadLetterMissing, .deadLetterUnroutable, .deadLetterCycle, .deadLetterUnsafe:
+            .messageExpiry, .deadLetterMissing, .deadLetterUnroutable, .deadLetterCycle, .deadLetterUnsafe,
+            .backlogDeleted:
             .durability
         case .autoAck: .acks
         case .noPrefetch: .prefetch

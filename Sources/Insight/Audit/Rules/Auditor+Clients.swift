@@ -1,4 +1,5 @@
 import WarrenManagementModel
+import WarrenTopology
 
 /// The rules about publishers and consumers.
 extension Auditor {
@@ -55,7 +56,11 @@ extension Auditor {
 
     func consuming(of queue: QueueFacts) -> [Finding] {
         // A stream keeps its messages after a delivery. A link of AMQP 1.0 has its credit instead of a prefetch.
-        guard queue.kind != .stream, !queue.isTemporary, let all = consumers[queue.id] else { return [] }
+        guard queue.kind != .stream, !queue.isTemporary, var all = consumers[queue.id] else { return [] }
+        // A shovel or a link inside the broker has no address. Other rules judge it by its definition.
+        if survey.forwarders.all.contains(where: { $0.consumes(queue.id) }) {
+            all.removeAll { $0.channelDetails?.peerHost == nil }
+        }
         func step(_ some: [ConsumerInfo], via: String) -> [Path.Step]? {
             guard let first = some.first else { return nil }
             let others = some.count > 1 ? " and \(some.count - 1) more" : ""

@@ -117,8 +117,10 @@ extension Auditor {
         return finding(
             .deliveryLimit, isDefault && overLimit == nil ? .note : .warning, queue,
             loss: overLimit ?? "A dead letter \(end)",
-            remedy: canLift ? "Set its delivery limit to -1 (unlimited)." : "Remove its delivery limit.",
-            changes: canLift && !queue.declares("delivery-limit") ? setting(["delivery-limit": -1], of: queue) : [])
+            remedy: canLift
+                ? "Set its delivery limit to \(liftedDeliveryLimit) (unlimited)." : "Remove its delivery limit.",
+            changes: canLift && !queue.declares("delivery-limit")
+                ? setting(["delivery-limit": .integer(liftedDeliveryLimit)], of: queue) : [])
     }
 
     private func losingPolicy(of queue: QueueFacts) -> PolicyInfo? {

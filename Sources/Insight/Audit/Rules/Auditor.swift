@@ -59,7 +59,7 @@ struct Auditor {
             own[queue.id] =
                 lifetime(of: queue) + limits(of: queue, deadLettersFrom: sources[queue.id] ?? []) + replicas(of: queue)
         }
-        var all = publishers + exchanges + leaders
+        var all = publishers + exchanges + leaders + forwarding
         for queue in queues {
             all += own[queue.id] ?? []
             all += deadLetters(of: queue, routes: routes, findings: own) + consuming(of: queue)
@@ -113,7 +113,7 @@ struct Auditor {
             let type = routing.exchanges[ObjectID(vhost: binding.vhost, name: binding.source)]?.type ?? "fanout"
             return canName(binding.vhost, binding.source, binding.destination)
                 && ["direct", "fanout", "topic", "headers"].contains(type)
-        case .setPolicy(let policy, _, _):
+        case .setPolicy(let policy, _):
             // Mirrors may come from an operator policy, but the broker checks each policy by itself.
             return canName(policy.vhost, policy.name)
                 && (policy.definition["ha-sync-mode"] == nil || policy.definition["ha-mode"] != nil)
@@ -128,12 +128,20 @@ struct Auditor {
         return [policies.adding(settings, to: queue.id, among: "queues", whosePolicyIs: queue.info.policy)]
     }
 
+    /// The delivery limit that stands for none: -1 if every node is known to understand that.
+    var liftedDeliveryLimit: Int {
+        let runsOnlyVersion4 = !survey.nodes.isEmpty && survey.nodes.allSatisfy { $0.version?.hasPrefix("4.") == true }
+        return survey.broker.product == .warren || runsOnlyVersion4 ? -1 : QueueBehaviour.unreachableDeliveryLimit
+    }
+
     /// The declaration of a queue that keeps what would be lost, as safely as this broker can; none if it exists.
     func keeper(_ id: QueueID) -> [FixStep] {
         guard queuesByID[id] == nil else { return [] }
         let isQuorum = survey.broker.queueTypes.contains(.quorum)
         var arguments: [String: JSONValue] = isQuorum ? ["x-queue-type": "quorum"] : [:]
-        if survey.broker.isRabbitMQ4 { arguments["x-delivery-limit"] = -1 }
+        if survey.broker.product == .rabbitMQ, isQuorum {
+            arguments["x-delivery-limit"] = .integer(liftedDeliveryLimit)
+        }
         let declaration = FixStep.declareQueue(id, arguments: arguments)
         // Its name may match the very policy that causes the loss. A policy of its own, which does nothing, comes first.
         guard policies.matching(id, isQuorum ? .quorumQueue : .classicQueue) != nil else {

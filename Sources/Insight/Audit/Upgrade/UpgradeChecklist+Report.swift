@@ -4,6 +4,9 @@ package import WarrenManagementModel
 
 /// Names are the broker's own: the caller must replace control characters in each line.
 extension UpgradeChecklist {
+    private static let withheldCommand =
+        "No command is printed, because it could lose messages. Change the policies first, or confirm it in the console's :upgrade panel."
+
     /// The lines of plain text.
     package var text: [String] {
         var lines = ["Upgrade checklist for \(source): \(title)"] + (path.map { [$0] } ?? [])
@@ -16,7 +19,9 @@ extension UpgradeChecklist {
             for item in items where item.rule == rule {
                 lines.append("   - \(item.words)")
                 if item.kind != .connection { lines += item.clients.map { "       consumed by \($0.words)" } }
-                lines += [item.ownRemedy, item.command(at: source)].compactMap { $0.map { "       " + $0 } }
+                let command = item.isFixDestructive ? Self.withheldCommand : item.command(at: source)
+                let advice = item.sideEffects + [item.ownRemedy, command].compactMap { $0 }
+                lines += advice.map { "       " + $0 }
             }
             lines.append("   See \(words.source)")
         }
@@ -47,8 +52,9 @@ extension UpgradeChecklist.Item {
         return detail.isEmpty ? title : "\(title): \(detail)"
     }
 
-    /// The fix as a shell command; nil if it has none, or takes several requests.
+    /// The fix as a shell command; nil if it has none, takes several requests, or could destroy messages.
     func command(at address: String) -> String? {
+        guard !isFixDestructive else { return nil }
         let words: [String]
         switch fix {
         case nil, .changes: return nil
@@ -90,7 +96,7 @@ extension UpgradeChecklist.Item {
             "vhost": .string(id.vhost), "name": .string(id.name), "detail": .string(detail), "clients": .array(clients),
             "effect": .string(rule.words.effect), "remedy": .string(remedy),
             "source": .string(rule.words.source),
-            "command": text(command(at: address)),
+            "command": text(command(at: address)), "side_effects": .array(sideEffects.map(JSONValue.string)),
         ]
     }
 }

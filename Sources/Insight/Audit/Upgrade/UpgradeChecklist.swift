@@ -22,6 +22,11 @@ package struct UpgradeChecklist: Sendable {
         /// Replaces the rule's remedy where that would be wrong for this object, or not safe yet.
         var ownRemedy: String?
 
+        /// What else the fix would do, in whole sentences.
+        package var sideEffects: [String] = []
+        /// Whether the fix could destroy messages. It is then not printed as a command, which would run without a question.
+        package var isFixDestructive = false
+
         /// What to do next, in whole sentences.
         package var remedy: String { ownRemedy ?? rule.words.remedy }
     }
@@ -42,7 +47,7 @@ package struct UpgradeChecklist: Sendable {
     /// The releases on the way to the goal. The checklist is for the first. Empty if the broker runs the goal already.
     package let steps: [Release]
     /// In the order in which to fix them.
-    package private(set) var items: [Item] = []
+    package var items: [Item] = []
     /// What could not be read, in sentences. With a gap the upgrade is never called safe.
     package let gaps: [String]
     /// What the management API never shows, as instructions.

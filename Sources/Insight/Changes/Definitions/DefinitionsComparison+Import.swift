@@ -10,15 +10,37 @@ extension DefinitionsComparison {
         }
     }
 
-    /// What an import may do to messages; nil if it sends no policy and no parameter.
-    package var messageWarning: String? {
-        let kinds = Set(differences.filter(\.isSent).map(\.item.id.kind))
-        let sentences = [
-            kinds.isDisjoint(with: [.policy, .operatorPolicy])
-                ? nil : "Policies apply at once: a limit may drop messages.",
-            kinds.contains(.parameter) ? "Shovels and federation start at once, with the source's addresses." : nil,
-        ].compactMap { $0 }
-        return sentences.isEmpty ? nil : sentences.joined(separator: " ")
+    /// What an import does to the broker.
+    package var changes: [Change] {
+        differences.filter(\.isSent).map { difference in
+            let vhost = difference.item.id.vhost
+            func id(_ name: String) -> ObjectID { ObjectID(vhost: vhost, name: name) }
+            switch difference.item.content {
+            case .setting(let setting): return .set(setting)
+            case .parameter(let parameter):
+                return .setParameter(id(parameter.name), component: parameter.component, value: parameter.value)
+            case .policy(let policy):
+                return .setPolicy(
+                    PolicyInfo(
+                        vhost: vhost, name: policy.name, pattern: policy.pattern, appliesTo: policy.appliesTo ?? "all",
+                        priority: policy.priority ?? 0, definition: policy.definition))
+            case .exchange(let exchange):
+                return .declareExchange(
+                    id(exchange.name),
+                    ExchangeSettings(
+                        type: exchange.type ?? "direct", durable: exchange.durable, arguments: exchange.arguments))
+            case .queue(let queue):
+                return .declareQueue(
+                    id(queue.name),
+                    QueueSettings(durable: queue.durable, autoDelete: queue.autoDelete, arguments: queue.arguments))
+            case .binding(let binding):
+                return .bind(
+                    BindingInfo(
+                        vhost: vhost, source: binding.source, destination: binding.destination,
+                        destinationType: binding.destinationType, routingKey: binding.routingKey,
+                        arguments: binding.arguments))
+            }
+        }
     }
 
     /// Sends the differences that an import can remove, and nothing else. After an error a part may be there.

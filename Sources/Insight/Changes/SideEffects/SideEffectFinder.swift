@@ -1,5 +1,5 @@
-import WarrenAudit
 import WarrenManagementModel
+import WarrenMessagesModel
 import WarrenTopology
 
 /// Decides the side effects of a change, by the rules that RabbitMQ and Warren share. It only computes: a part of the
@@ -21,54 +21,106 @@ struct SideEffectFinder {
     /// Dead letters are followed through so many exchanges. The paths of a dense topology are too many to count.
     private static let maxBatches = 1_000
 
-    private let topology: TopologyExcerpt
-    private let broker: EndpointCapabilities
-    private var effects = SideEffects()
-    private var deletedQueues: Set<QueueID> = []
-    private var deletedExchanges: Set<ObjectID> = []
-    private var removedBindings: Set<BindingInfo> = []
+    let topology: TopologyExcerpt
+    var effects = SideEffects()
+    var edits = TopologyEdits()
+    /// The moves and conversions among the changes. Their plans have further words.
+    private(set) var moves: [MoveOrder] = []
+    private(set) var conversions: [TopologyExcerpt.Conversion] = []
+    /// What is judged together once all changes are known.
+    var closed: [ConnectionInfo] = []
+    private var converted: [QueueID] = []
     /// The ready messages and the rules of the queues in which the change alters them.
     private var ready: [QueueID: Int] = [:]
     private var newRules: [QueueID: QueueRules] = [:]
     private var batches: [Batch] = []
 
-    private init(_ topology: TopologyExcerpt, _ broker: EndpointCapabilities) {
-        (self.topology, self.broker) = (topology, broker)
+    init(_ changes: [Change], in topology: TopologyExcerpt) throws(Part) {
+        self.topology = topology
+        for change in changes { try apply(change) }
+        if !converted.isEmpty { try convert(converted) }
+        try close(closed)
+        try applyPolicies()
+        try deliverBatches()
+        try findOrphans()
+        try findForwardersOfDeletedObjects()
     }
 
-    static func effects(
-        of cause: SideEffects.Cause, in topology: TopologyExcerpt, on broker: EndpointCapabilities
-    ) throws(Part) -> SideEffects {
-        var finder = SideEffectFinder(topology, broker)
-        switch cause {
-        case .deleteQueues(let ids): try finder.delete(queues: ids)
-        case .deleteExchange(let id): try finder.remove(try finder.delete(exchange: id))
-        case .unbind(let binding): try finder.unbind(binding)
-        case .close(let connections): try finder.close(connections)
-        case .publish(let exchange, let key): finder.batches = [Batch(exchange: exchange, key: key, count: 1)]
-        case .setPolicy(let policy): try finder.replace(policy.id, isOperator: policy.isOperator, by: policy)
-        case .clearPolicy(let id, let isOperator):
-            try finder.replace(id, isOperator: isOperator, by: nil)
+    mutating func apply(_ change: Change) throws(Part) {
+        switch change {
+        case .declareQueue(let id, let settings): try declare(id, settings)
+        case .deleteQueue(let id): try delete(queues: [id])
+        case .convertQueue(let id): converted.append(id)
+        case .declareExchange(let id, let settings): try declare(id, settings)
+        case .deleteExchange(let id): try remove(try delete(exchange: id))
+        case .bind(let binding): edits.newBindings.append(binding)
+        case .unbind(let binding): try unbind(binding)
+        case .publish(let exchange, let key): batches.append(Batch(exchange: exchange, key: key, count: 1))
+        case .move(let order): moves.append(order)
+        case .tail(let order): if order.takesUnroutable { warn(.unroutableTaken, of: order.exchange.name) }
+        case .setPolicy(let policy): edits.policies[.init(id: policy.id, isOperator: policy.isOperator)] = policy
+        case .clearPolicy(let id, let isOperator): edits.policies[.init(id: id, isOperator: isOperator)] = .some(nil)
+        case .setParameter(let id, let component, let value): try setParameter(id, of: component, to: value)
+        case .clearParameter(let id, let component): try setParameter(id, of: component, to: .null)
+        case .restartShovel(let id): try stop(try topology.forwarders().shovels.filter { $0.id == id })
+        case .restartLink(let id): try stop(try topology.forwarders().all.filter { $0.linkIdentity == id })
+        case .closeConnection(let name):
+            if let connection = try topology.connection(named: name) { closed.append(connection) }
+        case .set(let setting): try set(setting)
+        case .clear(let id): try clear(id)
+        case .deleteVhost(let name): try findForwarders(ofDeletedVhost: name)
+        // Purged messages are not dead-lettered.
+        case .purgeQueue: break
+        // These change no declaration that others use. What a fault does follows from the state of the nodes (`FaultImpact`).
+        case .rearrangeReplicas, .enableFeatureFlag, .injectFault, .testTraffic: break
         }
-        try finder.deliverBatches()
-        try finder.findOrphans()
-        return finder.effects
     }
 
-    private mutating func warn(_ warning: SideEffects.Warning, of name: String) {
+    mutating func warn(_ warning: SideEffects.Warning, of name: String) {
         effects.warnings[warning, default: []].insert(name)
+    }
+
+    // MARK: Declarations
+
+    private mutating func declare(_ id: QueueID, _ settings: QueueSettings) throws(Part) {
+        guard try topology.settings(of: id) == nil else {
+            return effects.planDetails.append("\(id.name) already exists, and keeps the arguments that it has now.")
+        }
+        edits.newQueues[id] = QueueInfo(id, settings)
+    }
+
+    private mutating func declare(_ id: ObjectID, _ settings: ExchangeSettings) throws(Part) {
+        guard try topology.exchange(id) == nil else { return }
+        var exchange = ExchangeInfo(vhost: id.vhost, name: id.name)
+        exchange.type = settings.type
+        exchange.durable = settings.durable
+        exchange.arguments = settings.arguments
+        edits.newExchanges[id] = exchange
+    }
+
+    private mutating func convert(_ ids: [QueueID]) throws(Part) {
+        conversions = try topology.conversions(of: ids)
+        for case .success(let plan) in conversions.map(\.plan) where plan.stage == .notBegun {
+            let id = plan.names.queue
+            edits.newQueues[id] = QueueInfo(id, plan.outcome.settings)
+            if let policy = plan.outcome.policy { try apply(.setPolicy(policy)) }
+            if plan.readdressesMessages { effects.needsOwnConfirmation = true }
+            for shovel in try topology.forwarders().shovels where shovel.publishes(to: id, isQueue: true) {
+                warn(.shovelFeedsConversion(queue: id.name), of: shovel.id.name)
+            }
+        }
     }
 
     // MARK: Deletions
 
     private mutating func delete(queues ids: [QueueID]) throws(Part) {
-        deletedQueues.formUnion(ids)
+        edits.deletedQueues.formUnion(ids)
         for id in ids { try remove(try topology.bindings(.toQueue(id))) }
     }
 
     /// Returns the bindings that go with the exchange.
     private mutating func delete(exchange id: ObjectID) throws(Part) -> [BindingInfo] {
-        deletedExchanges.insert(id)
+        edits.deletedExchanges.insert(id)
         return try topology.bindings(.fromExchange(id)) + topology.bindings(.toExchange(id))
     }
 
@@ -77,15 +129,15 @@ struct SideEffectFinder {
     private mutating func remove(_ bindings: [BindingInfo]) throws(Part) {
         var waiting = bindings
         while !waiting.isEmpty {
-            let removed = waiting.filter { removedBindings.insert($0).inserted }
+            let removed = waiting.filter { edits.removedBindings.insert($0).inserted }
             effects.bindings += removed
             waiting = []
             for binding in removed where binding.arguments["x-stream-partition-order"] != nil {
                 warn(.partition(superStream: binding.source), of: binding.destination)
             }
-            for id in Set(removed.map(\.sourceID)).sorted() where !deletedExchanges.contains(id) {
+            for id in Set(removed.map(\.sourceID)).sorted() where !edits.deletedExchanges.contains(id) {
                 guard let exchange = try topology.exchange(id), exchange.autoDelete == true,
-                    removedBindings.isSuperset(of: try topology.bindings(.fromExchange(id)))
+                    edits.removedBindings.isSuperset(of: try topology.bindings(.fromExchange(id)))
                 else { continue }
                 effects.exchanges.append(exchange)
                 waiting += try delete(exchange: id)
@@ -106,17 +158,17 @@ struct SideEffectFinder {
 
     /// Finds the queues and exchanges that still send to a deleted exchange.
     private mutating func findOrphans() throws(Part) {
-        for vhost in Set(deletedExchanges.map(\.vhost)).sorted() {
-            let deleted = deletedExchanges
+        for vhost in Set(edits.deletedExchanges.map(\.vhost)).sorted() {
+            let deleted = edits.deletedExchanges
             func isDeleted(_ name: String?) -> Bool {
                 name.map { deleted.contains(ObjectID(vhost: vhost, name: $0)) } ?? false
             }
-            for listed in try topology.queues(in: vhost) where !deletedQueues.contains(listed.id) {
+            for listed in try topology.queues(in: vhost) where !edits.deletedQueues.contains(listed.id) {
                 let target = try topology.settings(of: listed.id).flatMap({ QueueRules($0).deadLetterExchange })
                 if isDeleted(target) { warn(.deadLettersLost, of: listed.name) }
             }
             for exchange in try topology.exchanges(in: vhost) where !isDeleted(exchange.name) {
-                if isDeleted(exchange.alternateExchange) { warn(.alternateLost, of: exchange.name) }
+                if isDeleted(try topology.alternate(of: exchange)) { warn(.alternateLost, of: exchange.name) }
             }
         }
     }
@@ -128,6 +180,7 @@ struct SideEffectFinder {
         var returning: [(QueueID, [ConsumerInfo])] = []
         for vhost in Set(connections.compactMap(\.vhost)).sorted() {
             let listed = try topology.consumers(in: vhost)
+            if listed == nil { effects.notChecked.insert("consumers (the broker does not list them)") }
             let consumers = Dictionary(grouping: listed ?? [], by: \.queue)
             for queue in try topology.queues(in: vhost) {
                 let all = consumers[queue.id] ?? []
@@ -143,7 +196,21 @@ struct SideEffectFinder {
             }
         }
         try delete(queues: (effects.exclusiveQueues + effects.autoDeleteQueues).map(\.id))
-        for (id, consumers) in returning { try requeue(heldBy: consumers, in: id) }
+        for (id, consumers) in returning {
+            if !edits.deletedQueues.contains(id) { try warnOfDeliveries(to: consumers, from: id) }
+            try requeue(heldBy: consumers.filter { $0.ackRequired != false }, in: id)
+        }
+    }
+
+    private mutating func warnOfDeliveries(to consumers: [ConsumerInfo], from id: QueueID) throws(Part) {
+        guard let queue = try topology.settings(of: id), queue.type != .stream else { return }
+        if consumers.contains(where: { $0.ackRequired == false }) { warn(.automaticAcks, of: id.name) }
+        // Under the default limit, a message is hardly ever one return from its end.
+        let behaviour = QueueBehaviour(queue, on: try topology.broker())
+        guard let limit = behaviour.deliveryLimit?.limit, limit < QueueBehaviour.defaultDeliveryLimit,
+            !behaviour.hasDeadLetterExchange
+        else { return }
+        if consumers.contains(where: { $0.ackRequired != false }) { warn(.returnAtDeliveryLimit, of: id.name) }
     }
 
     /// An exclusive queue lives on the node of its owner, and only the owner can consume it.
@@ -181,9 +248,8 @@ struct SideEffectFinder {
         else { return }
         // Before its deletion a queue gets its messages back, and dead-letters what is too much. Only RabbitMQ deletes
         // an auto-delete queue before that.
-        if deletedQueues.contains(id),
-            rules.deadLetterExchange == nil || broker.product == .rabbitMQ && queue.autoDelete == true
-        {
+        let isDeletedFirst = try topology.broker().product == .rabbitMQ && queue.autoDelete == true
+        if edits.deletedQueues.contains(id), rules.deadLetterExchange == nil || isDeletedFirst {
             return
         }
         let credit = consumers.map { $0.prefetchCount.flatMap { $0 > 0 ? $0 : nil } ?? .max }.saturatedSum
@@ -193,26 +259,33 @@ struct SideEffectFinder {
 
     // MARK: Policies
 
-    private mutating func replace(_ id: ObjectID, isOperator: Bool, by policy: PolicyInfo?) throws(Part) {
-        let policies = try topology.policies(in: id.vhost)
+    private mutating func applyPolicies() throws(Part) {
+        // Each missing part starts the search anew, so all lists are requested before the first pattern is matched.
+        for vhost in edits.vhostsWithNewPolicies { try topology.requireLists(of: vhost) }
+        for vhost in edits.vhostsWithNewPolicies { try applyPolicies(in: vhost) }
+    }
+
+    private mutating func applyPolicies(in vhost: String) throws(Part) {
+        let broker = try topology.broker()
+        let policies = try topology.policies(in: vhost)
         let before = PolicyIndex(policies, on: broker)
-        let after = PolicyIndex(
-            policies.filter { $0.id != id || $0.isOperator != isOperator } + [policy].compactMap { $0 }, on: broker)
-        let hadMirrors = policies.contains {
-            $0.id == id && $0.isOperator == isOperator && $0.definition["ha-mode"] != nil
-        }
+        let after = PolicyIndex(edits.applied(to: policies, in: vhost), on: broker)
+        let mirroring = policies.filter { edits.replaces($0) && $0.definition["ha-mode"] != nil }
+        try findLinksWithNewPolicy(in: vhost, before: before, after: after)
         var limited: [(QueueID, QueueRules)] = []
-        for queue in try topology.queues(in: id.vhost) {
-            let (old, new) = (before.choice(for: queue), after.choice(for: queue))
+        // The plan of a conversion describes its queue.
+        for queue in try topology.queues(in: vhost) where edits.newQueues[queue.id] == nil {
+            let old = before.choice(for: queue)
+            let new = after.choice(for: queue)
             guard old.definition != new.definition else { continue }
             if let replaced = old.policy, replaced != new.policy,
-                isOperator || id != ObjectID(vhost: queue.vhost, name: replaced)
+                edits.policies[.init(id: ObjectID(vhost: vhost, name: replaced), isOperator: false)] == nil
             {
                 warn(.policyReplaced(replaced), of: queue.name)
             }
             if old.definition["ha-mode"] != nil, new.definition["ha-mode"] == nil { warn(.mirrorsEnd, of: queue.name) }
             // A policy with ha-mode does not apply to a quorum queue at all.
-            if hadMirrors, queue.type == .quorum, isOperator || new.policy === id.name {
+            if queue.type == .quorum, mirroring.contains(where: { $0.isOperator || new.policy === $0.name }) {
                 warn(.appliesToQuorumQueues, of: queue.name)
             }
             let oldRules = QueueRules(type: queue.type, arguments: queue.arguments, policy: old.definition)
@@ -312,14 +385,30 @@ struct SideEffectFinder {
         func id(_ name: String) -> ObjectID { ObjectID(vhost: batch.exchange.vhost, name: name) }
         let route = try Route(from: batch.exchange.name, keys: batch.key.map { [Array($0.utf8)] }) {
             name throws(Part) in
-            guard !deletedExchanges.contains(id(name)), let info = try topology.exchange(id(name)) else { return nil }
-            let bindings = try topology.bindings(.fromExchange(info.id)).filter { !removedBindings.contains($0) }
-            return RoutingExchange(info, alternate: info.alternateExchange, bindings: bindings)
+            let added = edits.newBindings.filter { $0.sourceID == id(name) }
+            if let info = edits.newExchanges[id(name)] {
+                return RoutingExchange(info, alternate: info.alternateExchange, bindings: added)
+            }
+            guard !edits.deletedExchanges.contains(id(name)), let info = try topology.exchange(id(name)) else {
+                return nil
+            }
+            let kept = try topology.bindings(.fromExchange(info.id)).filter { !edits.removedBindings.contains($0) }
+            return RoutingExchange(info, alternate: try topology.alternate(of: info), bindings: kept + added)
         } hasQueue: { name throws(Part) in
-            try topology.settings(of: id(name)) != nil
+            try topology.settings(of: id(name)) != nil || edits.newQueues[id(name)] != nil
         }
         let reached = route.queues.map { (id($0.wrappedValue), route.certainQueues.contains($0)) }
-        return Dictionary(uniqueKeysWithValues: reached).filter { !deletedQueues.contains($0.key) }
+        return Dictionary(uniqueKeysWithValues: reached).filter { !edits.deletedQueues.contains($0.key) }
+    }
+}
+
+extension QueueInfo {
+    fileprivate init(_ id: QueueID, _ settings: QueueSettings) {
+        self.init(vhost: id.vhost, name: id.name)
+        self.type = settings.type ?? .classic
+        self.durable = settings.durable
+        self.autoDelete = settings.autoDelete
+        self.arguments = settings.arguments
     }
 }
 

@@ -1,20 +1,11 @@
+import WarrenAudit
 package import WarrenManagementModel
+import WarrenTopology
 
-/// Everything that a change does besides the change itself. A confirmation makes its words from this value.
+/// Everything that a change does besides the change itself. Dialogs, forms and commands all show this value.
 ///
 /// ``SideEffectFinder`` decides them. `SideEffectPropertyTests` compares them with what real brokers do.
 package struct SideEffects: Hashable, Sendable {
-    /// The changes that can have side effects.
-    package enum Cause: Sendable {
-        case deleteQueues([QueueID])
-        case deleteExchange(ObjectID)
-        case unbind(BindingInfo)
-        case close([ConnectionInfo])
-        case publish(to: ObjectID, key: String)
-        case setPolicy(PolicyInfo)
-        case clearPolicy(ObjectID, isOperator: Bool)
-    }
-
     /// Messages that a queue pushes out at its length limit.
     package struct Overflow: Hashable, Sendable {
         package var count = 0
@@ -26,6 +17,18 @@ package struct SideEffects: Hashable, Sendable {
 
     /// A harm that shows later, or that cannot be counted. The order of the cases is the order of their sentences.
     package enum Warning: Hashable, Comparable, Sendable {
+        case automaticAcks, returnAtDeliveryLimit
+        case shovelDrops(target: String)
+        case shovelStalls(target: String)
+        case shovelRedeclares(queue: String)
+        case shovelMayLoseTarget(String)
+        case shovelFeedsConversion(queue: String)
+        case shovelDrains(source: String)
+        case inFlightLost(ackMode: String)
+        case permissionWithdrawn(user: String)
+        case unroutableTaken
+        case deadLettersLimited(policy: String, settings: String)
+        case defaultQueueType
         case unknownOwner, unknownConsumers, unknownCount, unknownPattern, unknownRoute
         case starved(exchange: String)
         case partition(superStream: String)
@@ -51,30 +54,78 @@ package struct SideEffects: Hashable, Sendable {
     /// The names of the objects that each warning is about.
     package var warnings: [Warning: Set<String>] = [:]
 
-    package var isEmpty: Bool { self == SideEffects() }
+    /// The backlogs that are deleted because their shovels or links stop.
+    var backlogs: [Backlog] = []
+    /// The shovels and links that keep their messages when they stop, and may send those in flight again.
+    var mayResend: Set<String> = []
+    /// The warnings of the plans of moves and conversions, and what these do in any case, in whole sentences.
+    package var planWarnings: [String] = []
+    package var planDetails: [String] = []
+    /// Whether a plain "yes" is not enough, because a plan gives up a protection of messages.
+    package var needsOwnConfirmation = false
+    /// The warnings and critical findings that the audit would add.
+    var findings: [Finding] = []
+    /// Further warnings of the audit, which only follow from the settings that the user has chosen for a new queue.
+    var expectedFindings: [Finding] = []
+    /// What could not be read, each with the reason.
+    var notChecked: Set<String> = []
+
+    /// The messages that wait for a shovel or a link in a queue of its own.
+    struct Backlog: Hashable, Sendable {
+        let forwarder: Forwarder
+        /// Nil if the queue cannot be read, as on another broker.
+        let count: Int?
+    }
+
+    /// Whether the user need not be asked about them.
+    package var isHarmless: Bool {
+        self
+            == SideEffects(
+                mayResend: mayResend, planDetails: planDetails, expectedFindings: expectedFindings,
+                notChecked: notChecked)
+    }
+
+    /// Whether they go beyond the removal of bindings and exchanges, so that a dialog should make them stand out.
+    package var endangersMessages: Bool { mayDestroyMessages || !warnings.isEmpty || !findings.isEmpty }
+
+    /// Whether they destroy messages that cannot be counted.
+    package var losesUncountedMessages: Bool { backlogs.contains { $0.count == nil } }
+
+    /// Whether they may destroy messages, now or after some time.
+    var mayDestroyMessages: Bool {
+        if lostMessages > 0 || !backlogs.isEmpty || findings.contains(where: { $0.rule == .dropHead }) { return true }
+        return warnings.keys.contains { warning in
+            switch warning {
+            case .unknownCount, .unknownPattern, .unknownRoute, .messagesExpire, .queueExpires, .retention: true
+            default: false
+            }
+        }
+    }
 
     /// The messages that are known to be destroyed.
     package var lostMessages: Int {
         let deleted = (exclusiveQueues + autoDeleteQueues).compactMap(\.messages)
         let dropped = overflows.values.filter { !$0.isDeadLettered }.map(\.count)
-        return (deleted + dropped + refusedDeadLetters.values).saturatedSum
+        return (deleted + dropped + backlogs.compactMap(\.count) + refusedDeadLetters.values).saturatedSum
     }
 
     package static let empty = SideEffects()
 
-    /// Reads as much of the topology as the change can reach, and finds the side effects in it.
-    package static func read(_ cause: Cause, at endpoint: any Inspecting) async throws(EndpointError) -> SideEffects {
-        var excerpt = TopologyExcerpt()
-        let broker = try await endpoint.capabilities()
-        while true {
-            let missing: TopologyExcerpt.Part
-            do throws(TopologyExcerpt.Part) {
-                return try SideEffectFinder.effects(of: cause, in: excerpt, on: broker)
-            } catch {
-                missing = error
-            }
-            try await excerpt.read(missing, at: endpoint)
-        }
+    /// Predicts what some changes do together. It reads as much of the topology as they can reach, and changes nothing.
+    ///
+    /// - Throws: If the broker does not answer, or if a move or a conversion is not possible. What the user may not read is
+    ///   named in the result instead.
+    package static func read(_ changes: [Change], at endpoint: any Inspecting) async throws(EndpointError)
+        -> SideEffects
+    {
+        var reader = SideEffectReader(endpoint: endpoint)
+        return try await reader.effects(of: changes)
+    }
+
+    /// Whether the changes have no side effects on any broker, so that nothing must be read.
+    package static func areRuledOut(for changes: [Change]) -> Bool {
+        guard let finder = try? SideEffectFinder(changes, in: TopologyExcerpt()) else { return false }
+        return finder.effects == .empty && finder.edits.vhosts.isEmpty && finder.moves.isEmpty
     }
 }
 

@@ -1,4 +1,7 @@
+import WarrenAudit
 package import WarrenManagementModel
+import WarrenMessagesModel
+import WarrenTopology
 
 /// The parts of a broker's topology that were read to find the ``SideEffects`` of a change.
 ///
@@ -15,6 +18,16 @@ struct TopologyExcerpt: Sendable {
         case exchanges(String)
         case consumers(String)
         case policies(String)
+        case queueCount(String)
+        case permissions(String)
+        case connection(String)
+        case conversions([QueueID])
+        case broker, vhosts, connections, forwarders
+    }
+
+    struct Conversion {
+        let queue: QueueID
+        let plan: Result<ConversionPlan, EndpointError>
     }
 
     /// Queues or lists of bindings that are requested one by one. For more, the list of the whole vhost is cheaper.
@@ -38,8 +51,80 @@ struct TopologyExcerpt: Sendable {
     /// Nil where the broker refuses the list.
     private var consumersByVhost: [String: [ConsumerInfo]?] = [:]
     private var policiesByVhost: [String: [PolicyInfo]] = [:]
+    private var queueCounts: [String: Int] = [:]
+    private var permissionsByVhost: [String: [PermissionInfo]] = [:]
+    private var connectionsByName: [String: [ConnectionInfo]] = [:]
+    private var allConnections: [ConnectionInfo]?
+    private var allVhosts: [VhostInfo]?
+    private var allForwarders: Forwarders?
+    private var capabilities: EndpointCapabilities?
+    private var plans: [[QueueID]: [Conversion]] = [:]
+    /// The parts that count as empty because the user may not read them, each with the reason.
+    private(set) var unreadable: Set<String> = []
 
     // MARK: Questions
+
+    private func known<Value>(_ value: Value?, else part: Part) throws(Part) -> Value {
+        guard let value else { throw part }
+        return value
+    }
+
+    func broker() throws(Part) -> EndpointCapabilities { try known(capabilities, else: .broker) }
+
+    func vhosts() throws(Part) -> [VhostInfo] { try known(allVhosts, else: .vhosts) }
+
+    func forwarders() throws(Part) -> Forwarders { try known(allForwarders, else: .forwarders) }
+
+    func connections() throws(Part) -> [ConnectionInfo] { try known(allConnections, else: .connections) }
+
+    /// Nil if it has ended.
+    func connection(named name: String) throws(Part) -> ConnectionInfo? {
+        try known(allConnections ?? connectionsByName[name], else: .connection(name)).first { $0.name == name }
+    }
+
+    func permissions(in vhost: String) throws(Part) -> [PermissionInfo] {
+        try known(permissionsByVhost[vhost], else: .permissions(vhost))
+    }
+
+    func conversions(of ids: [QueueID]) throws(Part) -> [Conversion] { try known(plans[ids], else: .conversions(ids)) }
+
+    func queueCount(in vhost: String) throws(Part) -> Int {
+        try known(queuesByVhost[vhost]?.count ?? queueCounts[vhost], else: .queueCount(vhost))
+    }
+
+    /// Throws unless the policies, queues and exchanges of a vhost have been read.
+    func requireLists(of vhost: String) throws(Part) {
+        if policiesByVhost[vhost] == nil { throw .policies(vhost) }
+        if queuesByVhost[vhost] == nil { throw .queues(vhost) }
+        if exchangesByVhost[vhost] == nil { throw .exchanges(vhost) }
+    }
+
+    /// Without objects it has only the policies.
+    func definitions(of vhost: String, withObjects: Bool) throws(Part) -> VhostDefinitions {
+        let policies = try policies(in: vhost)
+        guard withObjects else {
+            return VhostDefinitions(
+                queues: [], exchanges: [], bindings: [], policies: policies, forwarders: Forwarders())
+        }
+        let bindings = try bindings(.all(vhost: vhost))
+        let forwarders = try forwarders().withDerivedLinks
+        let exchanges = try exchanges(in: vhost)
+        return VhostDefinitions(
+            queues: try queues(in: vhost), exchanges: exchanges, bindings: bindings, policies: policies,
+            forwarders: forwarders)
+    }
+
+    /// The alternate exchange that an argument or a policy names.
+    func alternate(of exchange: ExchangeInfo) throws(Part) -> String? {
+        guard exchange.alternateExchange == nil, let name = exchange.policy else { return exchange.alternateExchange }
+        return try policy(named: name, in: exchange.vhost)["alternate-exchange"]?.stringValue
+    }
+
+    /// The definition of a policy; empty without a name.
+    func policy(named name: String?, in vhost: String) throws(Part) -> [String: JSONValue] {
+        guard let name else { return [:] }
+        return try policies(in: vhost).first { !$0.isOperator && $0.name === name }?.definition ?? [:]
+    }
 
     /// Every queue of a vhost, by name and without statistics.
     func queues(in vhost: String) throws(Part) -> [QueueInfo] {
@@ -104,7 +189,71 @@ struct TopologyExcerpt: Sendable {
 
     /// Requests a missing part, or a larger one that contains it.
     mutating func read(_ part: Part, at endpoint: any Inspecting) async throws(EndpointError) {
+        do throws(EndpointError) {
+            try await request(part, at: endpoint)
+        } catch {
+            switch (error, part) {
+            case (.notFound, .bindings(let scope)) where scope != .all(vhost: scope.end.vhost): throw error
+            // The same changes may create the vhost.
+            case (.notFound, _): guard assumeEmpty(part) != nil else { throw error }
+            case (.forbidden, _):
+                guard let name = assumeEmpty(part) else { throw error }
+                unreadable.insert("\(name) (this user may not read them)")
+            default: throw error
+            }
+        }
+    }
+
+    /// Returns the name of the part; nil if no prediction is possible without it.
+    private mutating func assumeEmpty(_ part: Part) -> String? {
         switch part {
+        case .settings(let id), .figures(let id), .owner(let id):
+            measuredVhosts.insert(id.vhost)
+            owners[id] = .some(nil)
+            return assumeEmpty(.queues(id.vhost))
+        case .queues(let vhost), .queueCount(let vhost):
+            queuesByVhost[vhost] = queuesByVhost[vhost] ?? [:]
+            return "the queues of vhost \(vhost)"
+        case .bindings(let scope):
+            boundVhosts.insert(scope.end.vhost)
+            return "the bindings of vhost \(scope.end.vhost)"
+        case .exchanges(let vhost):
+            exchangesByVhost[vhost] = [:]
+            return "the exchanges of vhost \(vhost)"
+        case .consumers(let vhost):
+            consumersByVhost[vhost] = .some(nil)
+            return "the consumers of vhost \(vhost)"
+        case .policies(let vhost):
+            policiesByVhost[vhost] = []
+            return "the policies of vhost \(vhost)"
+        case .permissions(let vhost):
+            permissionsByVhost[vhost] = []
+            return "the permissions of vhost \(vhost)"
+        case .broker, .vhosts, .connection, .connections, .forwarders, .conversions: return nil
+        }
+    }
+
+    private mutating func request(_ part: Part, at endpoint: any Inspecting) async throws(EndpointError) {
+        switch part {
+        case .broker: capabilities = try await endpoint.capabilities()
+        case .vhosts: allVhosts = try await endpoint.vhosts()
+        case .forwarders:
+            allForwarders = try await Forwarders.read(at: endpoint)
+            if allForwarders?.isReadable == false {
+                unreadable.insert("shovels and federation links (they require the monitoring tag)")
+            }
+        case .connection(let name) where connectionsByName.isEmpty:
+            connectionsByName[name] = try await endpoint.connections(ListRequest(nameFilter: name)).items
+        case .connection, .connections: allConnections = try await endpoint.everyConnection(vhost: nil)
+        case .permissions(let vhost):
+            permissionsByVhost[vhost] = try await endpoint.configuring.settings([.permission], vhost: vhost, name: nil)
+                .permissions
+        case .conversions(let ids):
+            plans[ids] = zip(ids, try await ConversionPlan.read(ids, at: endpoint)).map(Conversion.init)
+        case .queueCount(let vhost):
+            queueCounts[vhost] = try await endpoint.queues(
+                QueuePageRequest(pageSize: 1, vhost: vhost, withStatistics: false)
+            ).filteredCount
         case .settings(let id) where listed.count < Self.maxSingleReads:
             do throws(EndpointError) {
                 let queue = try await endpoint.listedQueue(id, withStatistics: false)
@@ -115,6 +264,8 @@ struct TopologyExcerpt: Sendable {
         case .figures(let id) where id.hasPath && measured.count < Self.maxSingleReads:
 
             measured[id] = .some(try await endpoint.existingQueue(id))
+            let request = QueuePageRequest(nameFilter: id.name, vhost: id.vhost, withStatistics: false)
+            updateCounts(from: try await endpoint.queues(request).items)
         case .owner(let id):
             let queue = try await endpoint.existingQueue(id)
             owners[id] = .some(queue?.owner?.name)
@@ -124,6 +275,7 @@ struct TopologyExcerpt: Sendable {
             for queue in try await endpoint.everyQueue(vhost: id.vhost, withStatistics: true) {
                 measured[queue.id] = queue
             }
+            updateCounts(from: try await endpoint.everyQueue(vhost: id.vhost, withStatistics: false))
             measuredVhosts.insert(id.vhost)
         case .bindings(let scope) where scope.end.hasPath && bindingsByScope.count < Self.maxSingleReads:
             bindingsByScope[scope] = try await endpoint.bindings(scope)
@@ -131,6 +283,7 @@ struct TopologyExcerpt: Sendable {
             let all = try await endpoint.bindings(.all(vhost: scope.end.vhost))
             bindingsByScope.merge(Dictionary(grouping: all) { .fromExchange($0.sourceID) }) { $1 }
             bindingsByScope.merge(Dictionary(grouping: all, by: \.destinationScope)) { $1 }
+            bindingsByScope[.all(vhost: scope.end.vhost)] = all
             boundVhosts.insert(scope.end.vhost)
         case .queues(let vhost):
             let queues = try await addingPolicies(
@@ -138,10 +291,7 @@ struct TopologyExcerpt: Sendable {
             queuesByVhost[vhost] = Dictionary(queues.map { ($0.id, $0) }) { $1 }
 
         case .exchanges(let vhost):
-            var exchanges = try await endpoint.everyExchange(vhost: vhost)
-            if exchanges.contains(where: { $0.policy != nil }) {
-                try await addAlternates(to: &exchanges, in: vhost, at: endpoint)
-            }
+            let exchanges = try await endpoint.everyExchange(vhost: vhost)
             exchangesByVhost[vhost] = Dictionary(exchanges.map { ($0.id, $0) }) { $1 }
         case .consumers(let vhost):
             do throws(EndpointError) {
@@ -154,13 +304,28 @@ struct TopologyExcerpt: Sendable {
         }
     }
 
+    /// RabbitMQ's statistics are up to 10 s old, and a queue may have filled since. A list without them has the present counts.
+    private mutating func updateCounts(from present: [QueueInfo]) {
+        for queue in present {
+            guard var known = measured[queue.id] ?? nil, let ready = queue.messagesReady else { continue }
+            // The messages keep their mean size.
+            if let bytes = known.messageBytesReady, let count = known.messagesReady, count > 0 {
+                known.messageBytesReady = (bytes / count) &* ready
+            }
+            known.messages = queue.messages
+            known.messagesReady = ready
+            known.messagesUnacknowledged = queue.messagesUnacknowledged
+            measured[queue.id] = known
+        }
+    }
+
     /// Adds the settings of policies where a list without statistics lacks them, as on RabbitMQ 3.10.
     private mutating func addingPolicies(
         to queues: [QueueInfo], in vhost: String, at endpoint: any Inspecting
     ) async throws(EndpointError) -> [QueueInfo] {
         guard queues.contains(where: { $0.effectivePolicyDefinition == nil }) else { return queues }
         if policiesByVhost[vhost] == nil {
-            do throws(EndpointError) { try await read(.policies(vhost), at: endpoint) } catch .forbidden {
+            do throws(EndpointError) { try await request(.policies(vhost), at: endpoint) } catch .forbidden {
                 return queues
             }
         }
@@ -172,18 +337,6 @@ struct TopologyExcerpt: Sendable {
         }
     }
 
-    /// Writes the alternate exchanges that policies name into the arguments.
-    private func addAlternates(
-        to exchanges: inout [ExchangeInfo], in vhost: String, at endpoint: any Inspecting
-    ) async throws(EndpointError) {
-        let policies: [PolicyInfo]
-        // A user may publish without the right to read policies.
-        do throws(EndpointError) { policies = try await endpoint.policies(vhost: vhost) } catch .forbidden { return }
-        let index = PolicyIndex(policies, on: try await endpoint.capabilities())
-        for (place, exchange) in exchanges.enumerated() {
-            exchanges[place].arguments["alternate-exchange"] = index.alternate(of: exchange).map(JSONValue.string)
-        }
-    }
 }
 
 extension Inspecting {

@@ -1,8 +1,9 @@
+import WarrenBasics
 package import WarrenManagementModel
 import WarrenTopology
 
 /// A mover that can make sure that only one process at a time converts a queue.
-package protocol QueueLocking: MessageMoving {
+package protocol QueueLocking: PermissionChecking {
     /// Declares an exclusive queue, which the broker deletes when this process ends.
     /// - Throws: ``EndpointError/notBegun(_:reason:)`` if another process has it.
     func lock(_ id: QueueID, at endpoint: any Inspecting) async throws(EndpointError) -> any QueueLock
@@ -18,8 +19,8 @@ package protocol QueueLock: Sendable {
 /// Replaces a classic queue with a quorum queue of the same name.
 ///
 /// Messages and bindings go to a temporary queue, the empty classic queue is deleted, and they come back to the new one. A
-/// rollback is the same way back, to the classic queue. The messages are published through a fanout exchange, so that
-/// they keep their routing keys and reach no other queue.
+/// rollback is the same way back, to the classic queue. The messages leave through a temporary fanout exchange, with their own
+/// exchange in a header. They come back as in any move to a queue (``MoveRouter``), so none keeps the temporary name.
 ///
 /// All state is on the broker, and every step may be repeated, so the next run continues one that was killed:
 ///
@@ -35,6 +36,9 @@ package struct Conversion {
     /// Gets the move that is under way, and its progress.
     package typealias Report = @Sendable (MoveOrder, MoveTally) -> Void
 
+    /// The way to the temporary queue, and the way back from it.
+    package enum Leg: Sendable { case out, back }
+
     /// How long clients may take to stop. RabbitMQ reports a publisher for up to 10 s after its last message.
     private static let patience: Duration = .seconds(15)
     /// How long a message may be on its way from an exchange to a queue that was just unbound.
@@ -47,7 +51,7 @@ package struct Conversion {
     private let plan: ConversionPlan
     private let template: MoveOrder
     private let endpoint: Endpoint
-    private let mover: any MessageMoving
+    private let mover: any QueueLocking
     private let lock: any QueueLock
     private let report: Report
     private var result: ConversionResult
@@ -94,8 +98,11 @@ package struct Conversion {
         case .notBegun:
             let ready = try await waitUntilUnused()
             try await requireRoom(for: ready)
+            try await requireWayBack(hasMessages: ready > 0)
             try await requirePermissions()
-            try await endpoint.declareQueue(vhost: temporary.vhost, name: temporary.name, settings: plan.temporary)
+            var settings = plan.temporary
+            if template.allowsReaddressing { settings.arguments[ConversionPlan.readdressingArgument] = true }
+            try await endpoint.declareQueue(vhost: temporary.vhost, name: temporary.name, settings: settings)
             backlog = ready
         }
         do throws(EndpointError) {
@@ -135,6 +142,20 @@ package struct Conversion {
                 "its \(ready.counting("message")) would not fit into the new queue; consume some, or raise its length limit"
             )
         }
+    }
+
+    /// Checks that the messages can be published to the new queue, and with their exchanges unless the user has waived that.
+    private func requireWayBack(hasMessages: Bool) async throws(EndpointError) {
+        let keepsExchanges = hasMessages && !template.allowsReaddressing
+        let advice =
+            "so retries through a message's exchange would be lost; empty the queue first, or use --allow-readdressing"
+        if keepsExchanges, !plan.sharedExchanges.isEmpty {
+            throw .conversion("\(Figures.some(plan.sharedExchanges)) may reach other queues too, \(advice)")
+        }
+        let wanted = (keepsExchanges ? plan.permissions : []).union([.defaultExchange])
+        let missing = try await mover.missingPermissions(among: wanted, in: queue.vhost, at: endpoint)
+        if missing.contains(.defaultExchange) { throw .conversion(WritePermission.defaultExchange.refusal) }
+        if let refusal = missing.map(\.refusal).min() { throw .conversion("\(refusal), \(advice)") }
     }
 
     /// Tries the bindings that the way back will need. Only administrators may read permissions, and repeating a binding changes nothing.
@@ -262,14 +283,9 @@ package struct Conversion {
     /// Moves the messages and the bindings of one queue to the other, and deletes the empty one.
     private mutating func transfer(from source: QueueID, to target: QueueID) async throws(EndpointError) {
         try await connectExchange(to: target)
-        // The backlog goes first, so that the messages of a forgotten publisher come behind it.
-        do throws(EndpointError) {
-            _ = try await move(from: source)
-        } catch .notBegun(let what, let reason) where source == temporary {
-            // The queue may be full. Its clients can use it again all the same.
-            try await moveBindings(from: source, to: target)
-            throw .notBegun(what, reason: reason)
-        }
+        // On the way back the bindings go first, because the messages return through them.
+        if source == temporary { try await moveBindings(from: source, to: target) }
+        _ = try await move(from: source)
         for attempt in 1...Self.attempts {
             try await moveBindings(from: source, to: target)
             result.late += try await move(from: source)
@@ -313,17 +329,23 @@ package struct Conversion {
         if !bindings.isEmpty { try await sleep(Self.settlingTime) }
     }
 
-    /// Moves the ready messages through the exchange, and returns their number.
+    /// Moves the ready messages to the other queue, and returns their number.
     /// - Throws: `notBegun` if one of them stays.
     private mutating func move(from source: QueueID) async throws(EndpointError) -> Int {
         guard try await lock.count(source.name).ready > 0 else { return 0 }
         var order = template
         order.from = source
-        // No message may stay in the temporary queue.
-        if source == temporary { order.allowsConversion = true }
-        let tally = try await mover.move(order, at: endpoint) { [report, order] in report(order, $0) }
+        order.conversionLeg = source == temporary ? .back : .out
+        if plan.hasAllowedReaddressing { order.allowsReaddressing = true }
+        if source == temporary {
+            order.target = .queue(queue.name)
+            // No message may stay in the temporary queue.
+            order.allowsConversion = true
+        }
+        var tally = try await mover.move(order, at: endpoint) { [report, order] in report(order, $0) }
         if source == temporary { result.moved += tally.moved }
         result.atRisk += tally.atRisk
+        result.moveCaveats.add(exchange(&tally.caveats, with: MoveCaveats()))
         guard !Task.isCancelled else { throw .cancelled }
         guard tally.isComplete else { throw .conversion(tally.words(order)) }
         return tally.moved
@@ -353,4 +375,9 @@ package struct Conversion {
     private func sleep(_ time: Duration) async throws(EndpointError) {
         do { try await Task.sleep(for: time) } catch { throw .cancelled }
     }
+}
+
+extension String {
+    /// Whether this names the temporary exchange of a conversion.
+    var isOfConversion: Bool { ConversionNames.isTemporary(ObjectID(vhost: "", name: self)) }
 }

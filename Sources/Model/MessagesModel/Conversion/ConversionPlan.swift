@@ -15,9 +15,15 @@ package struct ConversionPlan: Sendable {
         var arguments: [String: JSONValue]
         /// The policy that gives the quorum queue the settings of the classic one; nil if it needs none.
         var policy: PolicyInfo?
+        /// The delivery limit that the quorum queue is declared with; nil if it has none, or gets it from its policy.
+        var deliveryLimit: Int?
 
         var classic: QueueSettings { QueueSettings(durable: durable, arguments: arguments) }
-        var quorum: QueueSettings { QueueSettings(type: .quorum, arguments: forQuorumQueue(arguments, prefix: "x-")) }
+        var quorum: QueueSettings {
+            var settings = QueueSettings(type: .quorum, arguments: forQuorumQueue(arguments, prefix: "x-"))
+            if let deliveryLimit { settings.arguments["x-delivery-limit"] = .integer(deliveryLimit) }
+            return settings
+        }
     }
 
     /// Where a conversion stands.
@@ -33,6 +39,20 @@ package struct ConversionPlan: Sendable {
     private(set) var temporary = QueueSettings()
     /// The limits that the conversion will put on the messages in the queue; nil if it adds none.
     private(set) var capacity: QueueBehaviour.Capacity?
+
+    /// The exchanges that its messages cannot keep, because other queues would get copies.
+    private(set) var sharedExchanges: [String] = []
+    /// What the user needs so that its messages keep their other exchanges.
+    private(set) var permissions: Set<WritePermission> = []
+    /// Whether messages that are in the queue now may lose the route of their retries. The user must confirm that separately.
+    package private(set) var readdressesMessages = false
+
+    /// Whether the user allowed that to the run that was interrupted. This argument of the temporary queue records it.
+    private(set) var hasAllowedReaddressing = false
+    static let readdressingArgument = "warren-readdressing"
+
+    /// How the quorum queue is declared, and the policy that is added for it.
+    package var outcome: (settings: QueueSettings, policy: PolicyInfo?) { (record.quorum, record.policy) }
 
     /// All sentences, the most important first.
     package var lines: [String] { details.prefix(1) + warnings + details.dropFirst() }
@@ -62,6 +82,12 @@ package struct ConversionPlan: Sendable {
                 plans.append(.failure(error))
                 continue
             }
+            if !plan.sharedExchanges.isEmpty, try await endpoint.listedQueue(id, withStatistics: false).messages != 0 {
+                plan.readdressesMessages = true
+                plan.warnings.insert(
+                    MoveNotice.withoutRetryRoute("Messages from \(Figures.some(plan.sharedExchanges))")
+                        + " A routing key that is the name of another queue is replaced by this queue's name.", at: 0)
+            }
             if plan.stage == .notBegun, let clients = try await QueueClients.read(plan.names.queue, at: endpoint).words
             {
                 plan.warnings.insert("Stop its clients first; Warren closes none of them: \(clients).", at: 0)
@@ -82,6 +108,7 @@ package struct ConversionPlan: Sendable {
                 throw .conversion("the queue \(temporary.name) exists, and does not belong to a conversion")
             }
             (self.record, stage) = (record, .interrupted)
+            hasAllowedReaddressing = temporary.arguments[Self.readdressingArgument] == true
             details = ["Finishes the interrupted conversion of \(name), or rolls it back if it cannot be finished."]
             warnings = [ConversionResult.duplicates.capitalizedFirst + ".", declarationAdvice]
             if let policy = record.policy, !policies.contains(where: { !$0.isOperator && $0.id == policy.id }) {
@@ -110,10 +137,26 @@ package struct ConversionPlan: Sendable {
             throw .conversion(obstacle)
         }
         record = Record(durable: queue.durable != false, arguments: queue.arguments)
-        let policySentence = try carryPolicy(of: queue, policies, index, on: broker)
+        // A dead letter arrives with its failed deliveries, so RabbitMQ 4's default limit would drop it at the first look. A
+        // policy is better than an argument, which every client would have to declare.
+        let liftsLimit = broker.product == .rabbitMQ && topology.isDeadLetterQueue(name)
+        let maySetPolicy = broker.user?.has(.policymaker) != false
+        if liftsLimit, !maySetPolicy { record.deliveryLimit = QueueBehaviour.unreachableDeliveryLimit }
+        let policySentence = try carryPolicy(
+            of: queue, policies, index, liftsLimit: liftsLimit && maySetPolicy, on: broker)
+        planWayBack(of: queue, in: topology)
         try describe(
             queue, policySentence, in: topology, PolicyIndex(policies + [record.policy].compactMap { $0 }, on: broker),
             on: broker)
+    }
+
+    private mutating func planWayBack(of queue: QueueInfo, in topology: VhostTopology) {
+        sharedExchanges = topology.sharedExchanges(feeding: queue.name)
+        for binding in topology.paths(to: queue.name).values.joined() {
+            guard let exchange = topology.exchange(binding.source), exchange.internal != true else { continue }
+            guard exchange.type == "fanout" || binding.routingKey !== queue.name else { continue }
+            permissions.insert(WritePermission(exchange: exchange.name))
+        }
     }
 
     // MARK: Obstacles
@@ -154,7 +197,8 @@ package struct ConversionPlan: Sendable {
 
     /// Sets ``Record/policy`` if the policies would give the quorum queue other settings. Returns a sentence about that.
     private mutating func carryPolicy(
-        of queue: QueueInfo, _ policies: [PolicyInfo], _ index: PolicyIndex, on broker: EndpointCapabilities
+        of queue: QueueInfo, _ policies: [PolicyInfo], _ index: PolicyIndex, liftsLimit: Bool,
+        on broker: EndpointCapabilities
     ) throws(EndpointError) -> String? {
         let (old, next) = (index.matching(queue.id, .classicQueue), index.matching(queue.id, .quorumQueue))
         func ofQueues(_ policy: PolicyInfo?) -> [String: JSONValue] {
@@ -172,6 +216,10 @@ package struct ConversionPlan: Sendable {
         }
         // The argument wins in a classic queue, but the policy would win in a quorum queue.
         if queue.arguments["x-overflow"] != nil { wanted["overflow"] = nil }
+        let keepsSettings = wanted == ofQueues(next)
+        if liftsLimit, wanted["delivery-limit"] != -1 {
+            wanted["delivery-limit"] = .integer(QueueBehaviour.unreachableDeliveryLimit)
+        }
         guard wanted != ofQueues(next) else {
             return next.flatMap { $0 == old ? nil : "The policy \($0.name) will apply to it." }
         }
@@ -189,7 +237,9 @@ package struct ConversionPlan: Sendable {
             appliesTo: broker.policyTargets.contains("quorum_queues") ? "quorum_queues" : "queues",
             priority: min(max(old?.priority ?? 0, next?.priority ?? 0), .max - 1) + 1, definition: wanted)
         let reason =
-            if let limiting {
+            if keepsSettings {
+                "A delivery limit would drop its dead letters"
+            } else if let limiting {
                 "The operator policy \(limiting.name) does not apply to quorum queues"
             } else if let old, old != next { "The policy \(old.name) does not apply to quorum queues" } else {
                 "The policy \(next?.name ?? "") would change its settings"
@@ -211,7 +261,8 @@ package struct ConversionPlan: Sendable {
         capacity = QueueBehaviour(converted, on: broker).capacity
 
         // With a delivery limit, returned messages keep their place. One whose own TTL ends here is dead-lettered as before.
-        temporary = QueueSettings(type: .quorum, arguments: ["x-delivery-limit": 1_000_000])
+        temporary = QueueSettings(
+            type: .quorum, arguments: ["x-delivery-limit": .integer(QueueBehaviour.unreachableDeliveryLimit)])
         temporary.arguments["x-dead-letter-exchange"] = old.deadLetterExchange.map(JSONValue.string)
         temporary.arguments["x-dead-letter-routing-key"] = old.deadLetterExchange.flatMap { _ in old.deadLetterKey }
             .map(JSONValue.string)
@@ -237,7 +288,7 @@ package struct ConversionPlan: Sendable {
         if old.overflow == "reject-publish-dlx" {
             warnings.append("When it is full, it still refuses messages, but no longer dead-letters them.")
         }
-        if let limit = new.deliveryLimit(on: broker) {
+        if let limit = new.deliveryLimit(on: broker), limit < QueueBehaviour.unreachableDeliveryLimit {
             let fate = new.deadLetterExchange == nil ? "dropped" : "dead-lettered"
             warnings.append("A message is \(fate) when its delivery has failed more than \(limit.counting("time")).")
         }
@@ -265,8 +316,8 @@ package struct ConversionPlan: Sendable {
                 ? "It will have the broker's default settings." : "Its settings will be: \(listed(settings)).",
             policySentence,
             lost.isEmpty ? nil : "These policy keys do not exist for quorum queues: \(lost.joined(separator: ", ")).",
-            "The messages pass through a temporary queue and exchange, \(names.temporary.name), and consumers will see "
-                + "that exchange's name. A CC header becomes CC-moved.",
+            "The messages pass through a temporary queue, \(names.temporary.name). Each comes back through its own exchange, "
+                + "if that leads to this queue alone, so bind no other queue to it meanwhile. A CC header becomes CC-moved, and its keys still route dead letters.",
             // The clients of such messages have been stopped, and most of the messages do not show their protocol.
             broker.product == .rabbitMQ
                 ? "The messages are moved over AMQP 0-9-1. Any that were published over AMQP 1.0 or MQTT may lose fields, such as "

@@ -24,6 +24,7 @@ package struct ConversionResult: Hashable, Sendable {
     package var late = 0
     /// Whether an earlier run was interrupted.
     package var wasResumed = false
+    var moveCaveats = MoveCaveats()
     /// Messages that the broker could drop, such as those with a TTL.
     package var atRisk: [MessagesAtRisk] = []
 
@@ -44,7 +45,7 @@ package struct ConversionResult: Hashable, Sendable {
         [
             late > 0 ? "\(late.counting("message")) arrived meanwhile and may be duplicated or out of order" : nil,
             wasResumed ? "\(Self.duplicates), and those published since the first one may be out of order" : nil,
-        ].compactMap { $0 } + atRisk.map(\.clause)
+        ].compactMap { $0 } + moveCaveats.clauses + atRisk.map(\.clause)
     }
 
     /// The result, to follow the queue's name.

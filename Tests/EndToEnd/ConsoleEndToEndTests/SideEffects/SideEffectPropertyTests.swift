@@ -167,7 +167,7 @@ private struct TopologyRun {
             let result = try await mutation.run(context).get()
             expected.apply(radius.effects)
             made["\(mutation.words.verb) \(mutation.words.noun)", default: 0] += 1
-            if !radius.effects.isEmpty { made["with side effects", default: 0] += 1 }
+            if radius.effects != .empty { made["with side effects", default: 0] += 1 }
             return (result, radius)
         } catch {
             try require(isRefusable && !error.leavesResultUnknown, error.message)
@@ -340,7 +340,7 @@ private struct TopologyRun {
         let free = expected.queues.filter { !$1.isExclusive && ![".", ".."].contains($0) }.keys.sorted()
         let marked = free.shuffled(using: &rng).prefix(2).map(id)
         history.append("delete \(marked)")
-        expected.apply(try await SideEffects.read(.deleteQueues(marked), at: endpoint))
+        expected.apply(try await SideEffects.read(marked.map(Change.deleteQueue), at: endpoint))
         for queue in marked {
             _ = try await Mutation.deleteQueue(queue, ifEmpty: false, ifUnused: false).run(context).get()
             expected.remove(queue: queue.name)

@@ -52,7 +52,7 @@ extension Mutation {
     static func exportDefinitions(to path: String, vhost: String?) -> Mutation {
         Mutation(
             words: Words(verb: "export to", inProgress: "Exporting to", noun: "definitions", title: path),
-            target: ObjectID(vhost: vhost ?? "", name: path),
+            target: ObjectID(vhost: vhost ?? "", name: path), changes: [],
             perform: { context throws(EndpointError) in
                 try await DefinitionsSource.read(context.endpoint, vhost: vhost).write(file: path)
                 return .accepted
@@ -74,7 +74,7 @@ extension Mutation {
     ) -> Mutation {
         Mutation(
             words: Words(verb: "compare with", inProgress: "Comparing with", noun: "definitions", title: name),
-            target: ObjectID(vhost: vhost ?? "", name: name),
+            target: ObjectID(vhost: vhost ?? "", name: name), changes: [],
             perform: { context throws(EndpointError) in
                 let source = try await read(context)
                 let request = DefinitionsComparison.Request(
@@ -100,8 +100,9 @@ extension Mutation {
         return Mutation(
             words: Words(
                 verb: "import", inProgress: "Importing", noun: "definitions", title: "from \(request.source.name)"),
-            target: ObjectID(vhost: request.vhost ?? "", name: request.source.name), logged: shown.logged,
-            readBlastRadius: { _ in
+            target: ObjectID(vhost: request.vhost ?? "", name: request.source.name), changes: shown.changes,
+            logged: shown.logged,
+            readBlastRadius: { _, _ in
                 let sentences = shown.sentences(isFiltered: isFiltered)
                 return BlastRadius { _ in sentences }
             },
@@ -147,7 +148,7 @@ extension DefinitionsComparison {
             loginWarning,
             isFiltered ? "The rows that the filter hides are sent too. To send less, compare one vhost." : nil,
             kinds(.added, "Added"),
-            kinds(.changed, "Replaced"), messageWarning,
+            kinds(.changed, "Replaced"),
             "No definition is deleted."
                 + (blockedCount == 0 ? "" : " \(blockedCount.grouped) cannot be imported."),
             addsVhost ? broker.user.map { "\($0.name) gets all permissions in the new vhosts." } : nil,

@@ -1,4 +1,5 @@
 import WarrenChanges
+import WarrenTopology
 
 /// Every link from an upstream to a federated exchange or queue.
 package struct FederationPanel: ListPanel {
@@ -32,11 +33,7 @@ extension PolledList<[FederationLink]> {
 }
 
 extension FederationLink {
-    /// A link has no name, so its ends are its identity. It stays the same when the link moves to another node.
-    package var ref: ObjectRef {
-        let other = upstreamResource.flatMap { $0 == resource ? nil : " (\($0))" } ?? ""
-        return ObjectRef(.federationLinks, ObjectID(vhost: vhost, name: "\(type) \(resource) from \(upstream)\(other)"))
-    }
+    package var ref: ObjectRef { ObjectRef(.federationLinks, identity) }
 }
 
 extension [FederationLink] {
@@ -72,14 +69,12 @@ extension Mutation {
         }
         return Mutation(
             words: Words(verb: "restart", inProgress: "Restarting", noun: "federation link", title: id.name),
-            target: id,
-            readBlastRadius: { endpoint throws(EndpointError) in
+            target: id, changes: [.restartLink(id)],
+            readBlastRadius: { endpoint, _ throws(EndpointError) in
                 let link = try await read(endpoint)
                 return BlastRadius { age in
                     [
-                        "Its state is \(link.status ?? "unknown") (\(age)). It reconnects to \(link.upstreamTitle).",
-                        "With the default ack mode, on-confirm, messages wait at the upstream meanwhile, and those in "
-                            + "flight may arrive twice. With another mode those in flight may be lost.",
+                        "Its state is \(link.status ?? "unknown") (\(age)). It reconnects to \(link.upstreamTitle)."
                     ]
                 }
             },

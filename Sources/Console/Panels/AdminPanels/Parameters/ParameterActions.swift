@@ -31,17 +31,9 @@ extension Mutation {
     static func setParameter(_ typed: ListedParameter, shown: JSONValue?) -> Mutation {
         Mutation(
             words: Words(verb: "set", inProgress: "Setting", noun: "parameter", title: typed.name), target: typed.id,
+            changes: [.setParameter(typed.id, component: typed.component, value: typed.value)],
             logged: ["component": .string(typed.component), "value": typed.hidingPasswords.value], request: typed,
-            readBlastRadius: { endpoint throws(EndpointError) in
-                let parameter = ParameterInfo(
-                    vhost: typed.id.vhost, component: typed.component, name: typed.name, value: typed.value)
-                guard case .operatorPolicy(var policy)? = try parameter.settings(in: typed.id.vhost).first else {
-                    return BlastRadius { _ in [] }
-                }
-                policy.isOperator = true
-                return try await .setting(policy, at: endpoint)
-            },
-            asksOnSideEffects: typed.component == ParameterInfo.operatorPolicyComponent,
+            readBlastRadius: { _, _ in BlastRadius { _ in ["The new value applies at once."] } },
             perform: { context throws(EndpointError) in
                 let endpoint = try context.endpoint.configuring
                 let stored = try await typed.stored(endpoint)
@@ -62,8 +54,9 @@ extension Mutation {
     static func clearParameter(_ known: ListedParameter) -> Mutation {
         Mutation(
             words: Words(verb: "clear", inProgress: "Clearing", noun: "parameter", title: known.name), target: known.id,
+            changes: [.clearParameter(known.id, component: known.component)],
             logged: ["component": .string(known.component)],
-            readBlastRadius: { endpoint throws(EndpointError) in
+            readBlastRadius: { endpoint, _ throws(EndpointError) in
                 guard let stored = try await known.stored(endpoint) else {
                     throw .notFound("parameter '\(known.name)'")
                 }

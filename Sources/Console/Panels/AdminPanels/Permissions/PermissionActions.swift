@@ -101,7 +101,7 @@ extension Mutation {
         let id = setting.id
         return Mutation(
             words: Words(verb: "set", inProgress: "Setting", noun: noun, title: "\(noun) of \(id.name) in \(id.vhost)"),
-            target: ObjectID(vhost: id.vhost, name: id.name), logged: logged,
+            target: ObjectID(vhost: id.vhost, name: id.name), changes: [.set(setting)], logged: logged,
             perform: { context throws(EndpointError) in
                 try await context.endpoint.configuring.set([setting])
                 return .accepted

@@ -24,8 +24,8 @@ extension Mutation {
     package static func restartShovel(_ id: ObjectID) -> Mutation {
         Mutation(
             words: Words(verb: "restart", inProgress: "Restarting", noun: "shovel", title: id.name),
-            target: id,
-            readBlastRadius: { endpoint throws(EndpointError) in
+            target: id, changes: [.restartShovel(id)],
+            readBlastRadius: { endpoint, _ throws(EndpointError) in
                 guard let shovel = try await endpoint.forwarding().shovels().first(where: { $0.ref.id == id }) else {
                     throw .notFound("shovel '\(id.name)' in vhost '\(id.vhost)'")
                 }
@@ -42,21 +42,10 @@ extension Mutation {
 extension BlastRadius {
     static func restarting(_ shovel: ShovelInfo) -> BlastRadius {
         BlastRadius { age in
-            var sentences = [
+            [
                 "Its state is \(shovel.stateText) (\(age)).",
                 "It reconnects and moves messages from \(shovel.source.words) to \(shovel.destination.words).",
             ]
-            // A shovel that is not connected holds no messages.
-            guard ["running", "flow", "blocked"].contains(shovel.state) else { return sentences }
-            if shovel.source.exchange != nil, shovel.source.queue == nil {
-                sentences.append(
-                    "Its temporary queue is deleted: messages in it, and those published meanwhile, are lost.")
-            } else if shovel.ackMode == "on-confirm" {
-                sentences.append("Messages in flight return to the source; the destination may get them twice.")
-            } else {
-                sentences.append("Messages in flight may be lost: its ack mode is \(shovel.ackMode ?? "unknown").")
-            }
-            return sentences
         }
     }
 }

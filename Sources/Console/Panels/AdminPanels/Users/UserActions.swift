@@ -90,8 +90,11 @@ extension Mutation {
             words: Words(
                 verb: change.isNew ? "add" : "change", inProgress: change.isNew ? "Adding" : "Changing", noun: "user",
                 title: change.name),
-            target: ObjectID(vhost: "", name: change.name), logged: logged, request: change,
-            readBlastRadius: { _ in BlastRadius { _ in ["This console is logged in as this user."] + change.lockOut } },
+            target: ObjectID(vhost: "", name: change.name),
+            changes: [.set(.user(UserInfo(name: change.name, tags: change.tags)))]
+                + change.limits.changes(as: Setting.userLimit), logged: logged, request: change,
+            readBlastRadius: { _, _ in BlastRadius { _ in ["This console is logged in as this user."] + change.lockOut }
+            },
             perform: { context throws(EndpointError) in
                 try await change.send(to: context.endpoint.configuring)
                 return .accepted
@@ -110,8 +113,7 @@ extension Mutation {
             let vhosts = try await ListedUser.read(endpoint, user: name).permissions.map(\.vhost)
             let connections = try await endpoint.everyConnection(vhost: nil).filter { $0.user === name }
             let open = connections.count.counting("open connection")
-            let effects = try await SideEffects.read(.close(connections), at: endpoint)
-            return BlastRadius(needsTypedName: isLogin, effects: effects) { age in
+            return BlastRadius(needsTypedName: isLogin) { age in
                 (isLogin ? ["This console is logged in as this user, and stops working at once."] : []) + [
                     "It has \(open)\(connections.isEmpty ? "" : ", which the broker closes") (\(age)).",
                     vhosts.isEmpty

@@ -37,7 +37,7 @@ extension Mutation {
     fileprivate static func addWatcher(_ change: UserChange) -> Mutation {
         let plain = setUser(change)
         return Mutation(
-            words: plain.words, target: plain.target,
+            words: plain.words, target: plain.target, changes: plain.changes,
             logged: plain.logged.merging(["permissions": "^$ in every vhost"]) { $1 }, request: change,
             perform: { context throws(EndpointError) in
                 let vhosts = try await context.endpoint.vhosts()

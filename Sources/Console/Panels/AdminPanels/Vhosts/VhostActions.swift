@@ -50,11 +50,15 @@ extension Mutation {
         return Mutation(
             words: Words(
                 verb: isNew ? "add" : "change", inProgress: isNew ? "Adding" : "Changing", noun: "vhost", title: name),
-            target: ObjectID(vhost: "", name: name), logged: logged,
-            readBlastRadius: { endpoint throws(EndpointError) in
-                try await .defaulting(to: metadata?.defaultQueueType, in: name, at: endpoint)
+            target: ObjectID(vhost: "", name: name),
+            changes: (metadata.map { [.set(.vhost($0))] } ?? []) + limits.changes(as: Setting.vhostLimit),
+            logged: logged,
+            readBlastRadius: { _, _ in
+                BlastRadius { _ in
+                    metadata?.defaultQueueType.map { ["Queues that are declared without a type become \($0) queues."] }
+                        ?? []
+                }
             },
-            asksOnSideEffects: !isNew && metadata?.defaultQueueType != nil,
             perform: { context throws(EndpointError) in
                 let endpoint = try context.endpoint.configuring
                 // The same request declares a vhost and changes one, and the list on the screen may be old.
@@ -71,8 +75,8 @@ extension Mutation {
     static func deleteVhost(_ name: String) -> Mutation {
         Mutation(
             words: Words(verb: "delete", inProgress: "Deleting", noun: "vhost", title: name),
-            target: ObjectID(vhost: "", name: name),
-            readBlastRadius: { endpoint throws(EndpointError) in try await .deleting(vhost: name, endpoint) },
+            target: ObjectID(vhost: "", name: name), changes: [.deleteVhost(name)],
+            readBlastRadius: { endpoint, _ throws(EndpointError) in try await .deleting(vhost: name, endpoint) },
             perform: { context throws(EndpointError) in
                 try await context.endpoint.deleteVhost(name: name)
                 return .accepted
@@ -154,25 +158,6 @@ extension Form {
                     defaultQueueType: $0.info.defaultQueueType)
             }
             return .setVhost(name, describes && metadata != shown ? metadata : nil, limits, isNew: known == nil)
-        }
-    }
-}
-
-extension BlastRadius {
-    /// The broker adds the default type to a declaration without one, and then finds it different from the existing queue.
-    static func defaulting(to type: String?, in vhost: String, at endpoint: any Inspecting) async throws(EndpointError)
-        -> BlastRadius
-    {
-        guard let type, type != "classic", try await endpoint.capabilities().product == .rabbitMQ,
-            try await endpoint.vhosts().contains(where: { $0.name === vhost && $0.defaultQueueType != type })
-        else { return BlastRadius { _ in [] } }
-        let classic = try await endpoint.everyQueue(vhost: vhost).filter {
-            $0.type == .classic && $0.durable == true && $0.exclusive != true && $0.autoDelete != true
-        }
-        let warning =
-            "Clients that declare an existing classic queue without x-queue-type will fail (406): \(Figures.some(classic.map(\.name)))."
-        return BlastRadius(warnings: classic.isEmpty ? [] : [warning]) { _ in
-            ["Queues that are declared without a type become \(type) queues."]
         }
     }
 }

@@ -18,14 +18,8 @@ extension Action {
             let clients = state.panelType.clients(state)
             let changes = clients.map { Mutation.closeConnection($0.connection, of: $0.name, reason: "closed by hand") }
             guard changes.count > 1 else { return state.act(on: changes.first) { [.confirm($0)] } }
-            var all = BulkDialog.Variant(mutations: changes) { _ in
-                ["Their unacknowledged deliveries are requeued. Most clients reconnect."]
-            }
-            all.read = { endpoint throws(EndpointError) in
-                let open = try await endpoint.everyConnection(vhost: nil).filter {
-                    clients.map(\.connection).contains($0.name)
-                }
-                return BlastRadius(effects: try await .read(.close(open), at: endpoint)) { _ in [] }
+            let all = BulkDialog.Variant(mutations: changes) { _ in
+                ["Deliveries that await a manual ack are requeued. Most clients reconnect."]
             }
             var question = BulkDialog(
                 "Close \(changes.count.counting("connection"))?", button: "Close", all, at: state.now)
@@ -47,14 +41,14 @@ extension Mutation {
     package static func closeConnection(_ name: String, of client: String? = nil, reason: String) -> Mutation {
         Mutation(
             words: Words(verb: "close", inProgress: "Closing", noun: "connection", title: client ?? name),
-            target: ObjectID(vhost: "", name: name),
+            target: ObjectID(vhost: "", name: name), changes: [.closeConnection(name)],
             logged: ["reason": .string(reason)],
-            readBlastRadius: { endpoint throws(EndpointError) in
+            readBlastRadius: { endpoint, _ throws(EndpointError) in
                 let page = try await endpoint.connections(ListRequest(nameFilter: name))
                 guard let connection = page.items.first(where: { $0.name == name }) else {
                     throw .notFound("connection '\(name)'")
                 }
-                return .closing(connection, effects: try await .read(.close([connection]), at: endpoint))
+                return .closing(connection)
             },
             perform: { context throws(EndpointError) in
                 try await context.endpoint.closeConnection(name: name, reason: reason)
@@ -64,14 +58,14 @@ extension Mutation {
 }
 
 extension BlastRadius {
-    static func closing(_ connection: ConnectionInfo, effects: SideEffects = SideEffects.empty) -> BlastRadius {
+    static func closing(_ connection: ConnectionInfo) -> BlastRadius {
         let channels = connection.channels.map { $0.counting("channel") }
         // Several connections may have one name.
         let address = connection.address.flatMap { connection.title.contains($0) ? nil : " at " + $0 } ?? ""
-        return BlastRadius(effects: effects) { age in
+        return BlastRadius { age in
             [
                 "\(connection.title)\(address) (user \(connection.user ?? "–")) loses \(channels ?? "its channels") (\(age)).",
-                "Its unacknowledged deliveries are requeued. Most clients reconnect.",
+                "Deliveries that await a manual ack are requeued. Most clients reconnect.",
             ]
         }
     }

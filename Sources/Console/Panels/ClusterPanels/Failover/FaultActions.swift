@@ -31,8 +31,9 @@ extension Mutation {
     /// Injects a fault into a node or a link, or repairs it.
     package static func inject(_ fault: Fault) -> Mutation {
         Mutation(
-            words: fault.words, target: ObjectID(vhost: "", name: fault.words.title), logged: fault.logged,
-            readBlastRadius: { endpoint throws(EndpointError) in
+            words: fault.words, target: ObjectID(vhost: "", name: fault.words.title), changes: [.injectFault],
+            logged: fault.logged,
+            readBlastRadius: { endpoint, _ throws(EndpointError) in
                 .injecting(fault, try await ClusterSnapshot.read(endpoint, for: fault))
             },
             resources: FaultMenu.resources, willStart: { $0.showFailover(before: fault) },

@@ -42,8 +42,8 @@ extension Mutation {
     package static func startProbe(_ queue: QueueID) -> Mutation {
         Mutation(
             words: Words(verb: "start", inProgress: "Starting the probe", noun: "probe", title: queue.name),
-            target: queue,
-            readBlastRadius: { _ in .startingProbe },
+            target: queue, changes: [.testTraffic],
+            readBlastRadius: { _, _ in .startingProbe },
             perform: { context throws(EndpointError) in
                 guard let probe = context.probe else {
                     throw .notBegun("the probe", reason: "no AMQP address is known")
@@ -58,8 +58,8 @@ extension Mutation {
     package static func stopProbe(_ queue: QueueID) -> Mutation {
         Mutation(
             words: Words(verb: "stop", inProgress: "Stopping the probe", noun: "probe", title: queue.name),
-            target: queue,
-            readBlastRadius: { _ in
+            target: queue, changes: [.testTraffic],
+            readBlastRadius: { _, _ in
                 BlastRadius { _ in ["The probe stops publishing, and its queues are deleted. Its results stay."] }
             },
             perform: { context in

@@ -48,9 +48,9 @@ extension Mutation {
             words: Words(
                 verb: "fix", inProgress: "Fixing", noun: rule,
                 title: title),
-            target: target,
+            target: target, changes: changes.map(\.change),
             logged: ["rule": .string(rule), "changes": .array(changes.map { .string($0.sentence) })],
-            readBlastRadius: { endpoint throws(EndpointError) in
+            readBlastRadius: { endpoint, _ throws(EndpointError) in
                 try await check(endpoint)
                 return BlastRadius { _ in changes.map(\.sentence) }
             },

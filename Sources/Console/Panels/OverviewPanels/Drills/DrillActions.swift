@@ -39,8 +39,9 @@ extension Mutation {
         let title = drills.count == 1 ? drills[0].rawValue : "all drills"
         return Mutation(
             words: Words(verb: "run", inProgress: "Running", noun: "drill", title: title),
-            target: ObjectID(vhost: "", name: title), logged: ["on_this_broker": .bool(isHere)],
-            readBlastRadius: { _ in
+            target: ObjectID(vhost: "", name: title), changes: [.testTraffic],
+            logged: ["on_this_broker": .bool(isHere)],
+            readBlastRadius: { _, _ in
                 BlastRadius { _ in
                     [
                         "It declares queues, exchanges and policies named warren.drill.*, and deletes them afterwards.",

@@ -57,7 +57,7 @@ extension Mutation {
         var mutation: Mutation =
             !rest.definition.isEmpty
             ? .setPolicy(rest) : rest.isOperator ? .clearOperatorPolicy(rest.id) : .clearPolicy(rest.id)
-        (mutation.asksOnSideEffects, mutation.creates) = (false, nil)
+        mutation.creates = nil
         mutation.perform = { [perform = mutation.perform] context throws(EndpointError) in
             var current = try await context.endpoint.allPolicies(vhost: rest.vhost).first {
                 $0.id == rest.id && $0.isOperator == rest.isOperator
@@ -77,8 +77,8 @@ extension Mutation {
     static func enableFlag(_ name: String) -> Mutation {
         Mutation(
             words: Words(verb: "enable", inProgress: "Enabling", noun: "feature flag", title: name),
-            target: ObjectID(vhost: "", name: name),
-            readBlastRadius: { endpoint throws(EndpointError) in
+            target: ObjectID(vhost: "", name: name), changes: [.enableFeatureFlag],
+            readBlastRadius: { endpoint, _ throws(EndpointError) in
                 guard
                     let flag = try await (endpoint as? any FeatureInspecting)?.featureFlags().first(where: {
                         $0.name == name

@@ -1,4 +1,5 @@
 import WarrenAudit
+import WarrenChanges
 
 /// What must be done before an upgrade of RabbitMQ, in the order in which to do it.
 package struct UpgradePanel: ListPanel {
@@ -13,9 +14,12 @@ package struct UpgradePanel: ListPanel {
         "upgrade checklist", minInterval: .seconds(30), rowCount: { $0.first?.page.itemCount ?? 0 },
         fetch: { endpoint, _ throws(EndpointError) in
             let snapshot = try await UpgradeSnapshot.read(endpoint)
-            return try snapshot.goals.map { goal throws(EndpointError) in
-                UpgradeResults(try UpgradeChecklist(snapshot, goal: goal))
+            var results: [UpgradeResults] = []
+            for goal in snapshot.goals {
+                results.append(
+                    UpgradeResults(try await UpgradeChecklist(snapshot, goal: goal).withSideEffects(at: endpoint)))
             }
+            return results
         })
 
     package static let listing = Listing(
@@ -55,6 +59,7 @@ package struct UpgradePanel: ListPanel {
         }
         detail.head("WHAT TO DO")
         detail.add(paragraph: item.remedy)
+        for sentence in item.sideEffects { detail.add(paragraph: sentence, item.isFixDestructive ? .warning : .text) }
         if item.fix != nil {
             detail.add(paragraph: "\(state.keyName(of: .fixForUpgrade)) makes the change, after a confirmation.", .dim)
         }

@@ -41,7 +41,7 @@ extension Mutation {
     package static func bind(_ binding: BindingInfo) -> Mutation {
         Mutation(
             words: Words(verb: "bind", inProgress: "Binding", noun: "binding", title: binding.title),
-            target: binding.destinationID,
+            target: binding.destinationID, changes: [.bind(binding)],
             logged: binding.logged,
             perform: { context throws(EndpointError) in
                 try await context.endpoint.bind(binding)
@@ -53,13 +53,13 @@ extension Mutation {
     static func unbind(_ binding: BindingInfo) -> Mutation {
         Mutation(
             words: Words(verb: "unbind", inProgress: "Unbinding", noun: "binding", title: binding.title),
-            target: binding.destinationID,
+            target: binding.destinationID, changes: [.unbind(binding)],
             logged: binding.logged,
-            readBlastRadius: { endpoint throws(EndpointError) in
+            readBlastRadius: { endpoint, _ throws(EndpointError) in
                 guard try await endpoint.bindings(.fromExchange(binding.sourceID)).contains(binding) else {
                     throw .notFound("the binding from '\(binding.source)' to '\(binding.destination)'")
                 }
-                return BlastRadius(effects: try await .read(.unbind(binding), at: endpoint)) { _ in
+                return BlastRadius { _ in
                     [binding.removalSentence]
                 }
             },

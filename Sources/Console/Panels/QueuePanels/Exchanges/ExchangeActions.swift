@@ -59,7 +59,7 @@ extension Mutation {
     static func declareExchange(_ id: ObjectID, _ settings: ExchangeSettings) -> Mutation {
         Mutation(
             words: Words(verb: "declare", inProgress: "Declaring", noun: "exchange", title: id.name),
-            target: id,
+            target: id, changes: [.declareExchange(id, settings)],
             logged: [
                 "type": .string(settings.type), "durable": .bool(settings.durable),
                 "auto_delete": .bool(settings.autoDelete), "internal": .bool(settings.internal),
@@ -75,10 +75,8 @@ extension Mutation {
     static func deleteExchange(_ id: ObjectID) -> Mutation {
         Mutation(
             words: Words(verb: "delete", inProgress: "Deleting", noun: "exchange", title: id.name),
-            target: id,
-            readBlastRadius: { endpoint throws(EndpointError) in
-                // Fails if the exchange does not exist.
-                let effects = try await SideEffects.read(.deleteExchange(id), at: endpoint)
+            target: id, changes: [.deleteExchange(id)],
+            readBlastRadius: { endpoint, effects throws(EndpointError) in
                 let page = try await endpoint.exchanges(ListRequest(nameFilter: id.name, vhost: id.vhost))
                 return .deleting(exchange: page.items.first { $0.id == id }, effects: effects)
             },
@@ -94,15 +92,14 @@ extension Mutation {
             words: Words(
                 verb: "publish to", inProgress: "Publishing to", noun: "exchange",
                 title: id.name.isEmpty ? message.routingKey : id.name, button: "Publish"),
-            target: id,
+            target: id, changes: [.publish(to: id, key: message.routingKey)],
             logged: ["routing_key": .string(message.routingKey), "payload_bytes": .integer(message.payload.count)],
             request: message,
-            readBlastRadius: { endpoint throws(EndpointError) in
-                BlastRadius(effects: try await .read(.publish(to: id, key: message.routingKey), at: endpoint)) { age in
+            readBlastRadius: { _, _ in
+                BlastRadius { age in
                     ["The message goes to a queue with a length limit (\(age))."]
                 }
             },
-            asksOnSideEffects: true,
             willStart: { _ in
                 let body = String(decoding: message.payload, as: UTF8.self)
                 return [ExchangesPanel.change { $0.remember(body) }]

@@ -54,7 +54,14 @@ extension Action {
         description: "send the chosen messages back, or move or copy them",
         group: .change, isDangerous: true, needsSelection: true, needs: [.wholeMessages, .noRunningMove], footerRank: 1,
         run: { state in
-            state.feed.map { [.form(.move($0.choice, copies: state.copiesDirectory, at: state.now))] } ?? []
+            state.feed.map {
+                [
+                    .form(
+                        .move(
+                            $0.choice, copies: state.copiesDirectory, notes: state.broker.actionLog?.restoreNotes,
+                            at: state.now))
+                ]
+            } ?? []
         })
 
     package static let dropMessages = Action(
@@ -216,12 +223,23 @@ extension Mutation {
         let reading = ReadOrder.queue(look.from, count: look.count, safetyCopies: look.safetyCopies)
         return Mutation(
             words: Words(verb: "read", inProgress: "Reading", noun: "queue", title: look.from.name),
-            target: look.from, logged: ["count": .integer(look.count)],
+            target: look.from, changes: [.move(look)], logged: ["count": .integer(look.count)],
             request: Reading(ticket: ticket, order: sendBack ?? look),
-            readBlastRadius: { endpoint throws(EndpointError) in
-                let next = ["The messages are read first. You then see where they will go, and confirm."]
-                return try await .moving(
-                    look, summary: sendBack.map { [$0.summary] + next } ?? [holdingSummary], at: endpoint)
+            readBlastRadius: { endpoint, effects throws(EndpointError) in
+                guard let sendBack else { return BlastRadius { _ in [holdingSummary] + effects.planDetails } }
+                let plan = try await MovePlan.read(sendBack, at: endpoint)
+                guard plan.isHarmedByReturn else {
+                    return BlastRadius { _ in
+                        [
+                            sendBack.summary,
+                            "The messages are read first. You then see where they will go, and confirm.",
+                        ] + effects.planDetails
+                    }
+                }
+                let notice = MoveNotice(plan)
+                return BlastRadius(needsTypedName: notice.risksLoss, warnings: notice.targetWarnings) { _ in
+                    [sendBack.summary, MoveNotice.onlyQuestion] + notice.destinations
+                }
             },
             willStart: { state in
                 guard let sendBack else { return [.status(nil)] + state.showReading(reading, ticket) }
@@ -230,7 +248,13 @@ extension Mutation {
                 return [.status(nil), MessagesPanel.change { [feed] in $0.feed = feed }]
             },
             perform: { context throws(EndpointError) in
-                try await context.worker(MessageFeedWorker.self)
+                if let sendBack, let mover = context.mover as? any PermissionChecking,
+                    let obstacle = try await mover.obstacle(
+                        to: .read(sendBack, at: context.endpoint), at: context.endpoint)
+                {
+                    throw .notBegun("the move", reason: obstacle)
+                }
+                return try await context.worker(MessageFeedWorker.self)
                     .browse(look, ticket, mayUseManagement: sendBack == nil, at: context.endpoint)
             },
             usesAMQP: true,
@@ -256,7 +280,7 @@ extension Mutation {
     /// Deletes messages that the browser holds.
     package static func drop(_ choice: MessageChoice) -> Mutation {
         var drop = move(choice.order(to: .nowhere, keeps: false), heldBy: choice.holder)
-        drop.readBlastRadius = { _ in
+        drop.readBlastRadius = { _, _ in
             BlastRadius(lostMessages: choice.messages.count) { _ in
                 [choice.words, "They are deleted permanently, not dead-lettered. The other messages stay."]
             }

@@ -160,11 +160,10 @@ extension Mutation {
         let move = Mutation.move(order, heldBy: feed.ticket)
         return Mutation(
             words: Words(verb: "empty", inProgress: "Emptying", noun: "queue", title: queue.name, button: "Remove"),
-            target: queue, logged: move.logged, request: order,
-            readBlastRadius: { endpoint throws(EndpointError) in
+            target: queue, changes: move.changes, logged: move.logged, request: order,
+            readBlastRadius: { endpoint, _ throws(EndpointError) in
                 let (needed, free) = try await check(endpoint)
-                let warnings = MoveNotice(try await MovePlan.read(order, at: endpoint)).warnings
-                return BlastRadius(needsTypedName: true, warnings: warnings) { _ in
+                return BlastRadius(needsTypedName: true) { _ in
                     [
                         "Remove all \(Figures.messages(order.count)) from the queue? They will exist only in a file until you restore them.",
                         "The file needs about \(Figures.bytes(needed)), and \(Figures.bytes(free)) is free: \(copy.path)",
@@ -187,18 +186,32 @@ extension Mutation {
             })
     }
 
-    /// The same copy of chosen messages. If they come from a taken file, they no longer count among its rest.
-    func restoring(_ choice: MessageChoice) -> Mutation {
-        guard let path = choice.file else { return self }
+    /// The same copy of chosen messages. If they come from a file, it notes that they were restored.
+    func restoring(_ choice: MessageChoice, notes: String?) -> Mutation {
+        guard let path = choice.file, let order = request as? MoveOrder else { return self }
+        let file = notes.map { RestoreFile(path: path, notes: $0) }
         var restore = self
+        restore.readBlastRadius = { endpoint, effects throws(EndpointError) in
+            var radius = try await readBlastRadius(endpoint, effects)
+            radius.warnings += file.map { RestoreNotes.warnings(about: $0, order, on: endpoint.address) } ?? []
+            return radius
+        }
         restore.perform = { context throws(EndpointError) in
             let result = try await perform(context)
-            // After a copy that stopped midway it is not known which were confirmed, and a duplicate is better than a loss.
-            guard case .moved(var tally, let order) = result, tally.moved == order.count,
+            guard case .moved(var tally, _) = result, tally.moved > 0 else { return result }
+            do throws(MessageFileError) {
                 var taken = TakenFile(path: path)
-            else { return result }
-            taken.restored.formUnion(IndexSet(choice.messages.compactMap(\.offset)))
-            do throws(MessageFileError) { try taken.save() } catch { tally.problem = error.description }
+                taken?.restored.formUnion(IndexSet(tally.copiedOffsets))
+                try taken?.save()
+                if let file {
+                    let notes = try RestoreNotes(
+                        file, reader: try MessageFileReader(path: path), order, on: context.endpoint.address)
+                    try notes.recordRestore()
+                    try notes.record(restored: IndexSet(tally.copiedOffsets))
+                }
+            } catch {
+                tally.problem = error.description
+            }
             return .moved(tally, by: order)
         }
         restore.didEnd = { state, result in didEnd(state, result) + state.recountTaken }

@@ -118,7 +118,12 @@ extension MessagesPanel {
         let body = body.last == 10 && entry.message.body.last != 10 ? Array(body.dropLast()) : body
         self.feed?.draft?.body = body
         guard body != entry.message.body else { return [.note("edit: the body is unchanged; nothing was sent")] }
-        return [.form(.move(feed.choice, body: body, copies: state.copiesDirectory, at: state.now))]
+        return [
+            .form(
+                .move(
+                    feed.choice, body: body, copies: state.copiesDirectory, notes: state.broker.actionLog?.restoreNotes,
+                    at: state.now))
+        ]
     }
 
     /// Prepares what the panel draws, and asks for more messages if they fit.

@@ -139,18 +139,16 @@ extension Mutation {
     static func tail(_ order: TailOrder, _ ticket: Ticket) -> Mutation {
         Mutation(
             words: Words(verb: "tail", inProgress: "Tailing", noun: "exchange", title: order.exchange.name),
-            target: order.exchange,
+            target: order.exchange, changes: [.tail(order)],
             logged: [
                 "key": .string(order.key), "unroutable": .bool(order.takesUnroutable), "rate": .integer(order.rate),
             ],
             request: ticket,
-            readBlastRadius: { endpoint throws(EndpointError) in
+            readBlastRadius: { endpoint, _ throws(EndpointError) in
                 _ = try await TailPlan.read(order, at: endpoint)
                 return BlastRadius { _ in
                     [
-                        "While the tail runs, the messages that it matches count as routed, even if no queue gets them.",
-                        "Mandatory publishers do not get them back, and assume they were delivered.",
-                        "If a quorum queue is holding dead letters that have no route here, they are lost.",
+                        "While the tail runs, the messages that it matches count as routed, even if no queue gets them."
                     ]
                 }
             },

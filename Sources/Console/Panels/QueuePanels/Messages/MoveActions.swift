@@ -34,10 +34,8 @@ extension Mutation {
                 verb: verb, inProgress: inProgress.capitalizedFirst, noun: "queue",
                 title: order.from.name + (order.namesTarget ? " to \(order.target.words)" : ""),
                 button: order.target == .nowhere ? "Drop" : "Start"),
-            target: order.from, logged: order.logged, request: order,
-            readBlastRadius: { endpoint throws(EndpointError) in
-                try await .moving(order, summary: [summary ?? order.summary], at: endpoint)
-            },
+            target: order.from, changes: [.move(order)], logged: order.logged, request: order,
+            readBlastRadius: { _, effects in BlastRadius { _ in [summary ?? order.summary] + effects.planDetails } },
             refusal: { state in Precondition.noRunningMove.refusal(state).map { "move: \($0)" } },
             willStart: { state in
                 let move = MoveUnderWay(order: order, startedAt: state.now)
@@ -63,22 +61,6 @@ extension Mutation {
                         if tally.moved == order.count { feed.log.clearMarks() }
                     }(state)
             })
-    }
-}
-
-extension BlastRadius {
-    /// What an order will do to its messages. The name must be typed if the broker could drop one of which there is no copy.
-    static func moving(_ order: MoveOrder, summary: [String], at endpoint: any Inspecting) async throws(EndpointError)
-        -> BlastRadius
-    {
-        // A form asks while a name is being typed, and the plan reads the whole virtual host.
-        if case .queue(let name) = order.target {
-            _ = try await endpoint.listedQueue(QueueID(vhost: order.from.vhost, name: name), withStatistics: false)
-        }
-        let notice = MoveNotice(try await MovePlan.read(order, at: endpoint))
-        return BlastRadius(needsTypedName: notice.risksLoss, warnings: notice.warnings) { _ in
-            summary + notice.destinations + notice.details
-        }
     }
 }
 

@@ -34,8 +34,11 @@ extension Form {
         }.overAMQP
     }
 
-    /// The same for the messages that are chosen in the browser; with `body`, for one that was edited.
-    package static func move(_ choice: MessageChoice, body: [UInt8]? = nil, copies: String?, at now: Duration) -> Form {
+    /// The same for the messages that are chosen in the browser; with `body`, for one that was edited. `notes` is
+    /// the directory for ``RestoreNotes``.
+    package static func move(
+        _ choice: MessageChoice, body: [UInt8]? = nil, copies: String?, notes: String? = nil, at now: Duration
+    ) -> Form {
         let sendsBack = choice.messages.allSatisfy { $0.failure != nil }
         let summary = choice.words + (body.map { " It gets the new body (\($0.count.counting("byte")))." } ?? "")
         let own = !sendsBack && (body != nil && choice.holder != nil || choice.file != nil) ? choice.from.name : ""
@@ -48,7 +51,7 @@ extension Form {
             let target = try target(fields, from: body == nil && choice.holder != nil ? choice.from : nil)
             var order = choice.order(to: target, keeps: fields[.mode].chosen(MoveMode.self) != .move, body: body)
             order.safetyCopies = safetyCopies(copies, fields)
-            return .move(order, heldBy: choice.holder, summary: summary).restoring(choice).withPreview
+            return .move(order, heldBy: choice.holder, summary: summary).restoring(choice, notes: notes).withPreview
         }.overAMQP.about(summary)
     }
 

@@ -31,13 +31,10 @@ package struct QueueCopy: Hashable, Sendable {
         return order
     }
 
-    private func radius(
-        _ found: QueueInfo, at endpoint: any Inspecting, undo: Undo?, _ condition: String
-    ) async throws(EndpointError) -> BlastRadius {
+    private func radius(_ found: QueueInfo, undo: Undo?, _ condition: String) -> BlastRadius {
         let bytes = both(found.messageBytesReady, found.messagesReady).map { $0 &+ $1 &* Self.lineBytes }
         let size = bytes.map { "about \(Figures.bytes($0))" } ?? "of unknown size"
-        let notice = MoveNotice(try await MovePlan.read(order, at: endpoint))
-        return BlastRadius(undo: undo, warnings: notice.warnings) { age in
+        return BlastRadius(undo: undo) { age in
             [
                 "\(found.messagesReady.map(\.grouped) ?? "The") ready messages (\(age)) are saved to a copy, \(size): \(path)",
                 "Each is removed after it is written to disk. " + condition,
@@ -50,7 +47,8 @@ package struct QueueCopy: Hashable, Sendable {
     private func mutation(inPlaceOf plain: Mutation, perform: @escaping Mutation.Work) -> Mutation {
         let move = Mutation.move(order)
         return Mutation(
-            words: plain.words, target: queue, kind: plain.kind, logged: plain.logged.merging(move.logged) { $1 },
+            words: plain.words, target: queue, changes: move.changes + plain.changes, kind: plain.kind,
+            logged: plain.logged.merging(move.logged) { $1 },
             request: order,
             refusal: move.refusal, willStart: move.willStart,
             perform: { context throws(EndpointError) in
@@ -64,10 +62,10 @@ package struct QueueCopy: Hashable, Sendable {
         var purge = mutation(inPlaceOf: plain) { context throws(EndpointError) in
             .moved(try await context.move(order), by: order)
         }
-        purge.readBlastRadius = { endpoint throws(EndpointError) in
+        purge.readBlastRadius = { endpoint, _ throws(EndpointError) in
             let found = try await endpoint.queue(vhost: queue.vhost, name: queue.name)
-            return try await radius(
-                found, at: endpoint, undo: .restoring(restore, to: queue),
+            return radius(
+                found, undo: .restoring(restore, to: queue),
                 "Unacked messages stay, and so do those that arrive meanwhile.")
         }
         return purge
@@ -89,8 +87,8 @@ package struct QueueCopy: Hashable, Sendable {
             tally.problem = tally.problem.map { "the queue is not deleted: \($0)" }
             return .moved(tally, by: order)
         }
-        deletion.readBlastRadius = { endpoint throws(EndpointError) in
-            let plain = try await plain.readBlastRadius(endpoint)
+        deletion.readBlastRadius = { endpoint, effects throws(EndpointError) in
+            let plain = try await plain.readBlastRadius(endpoint, effects)
             let found = try await endpoint.queue(vhost: queue.vhost, name: queue.name)
             let undo = plain.undo.map {
                 Undo(
@@ -99,11 +97,9 @@ package struct QueueCopy: Hashable, Sendable {
                     refusal: $0.refusal)
             }
             let last = found.type == .quorum ? " A message that is published at the last moment is lost." : ""
-            var radius = try await radius(
-                found, at: endpoint, undo: undo,
+            return radius(
+                found, undo: undo,
                 "The queue is deleted only if it then has no ready or unacked messages and no consumers." + last)
-            radius.effects = plain.effects
-            return radius
         }
         return deletion
     }
@@ -175,17 +171,6 @@ extension Mutation {
 }
 
 extension Undo {
-    /// The warnings about the restore among its steps. The queue may not exist yet, and then only the file is looked at.
-    @Sendable package func readWarnings(_ endpoint: any Inspecting) async throws(EndpointError) -> BlastRadius {
-        guard let order = steps.last?.request as? MoveOrder, case .file(let file) = order.source else {
-            return BlastRadius { _ in [] }
-        }
-        guard steps.count == 1 else {
-            return BlastRadius(warnings: RestoreNotes.warnings(about: file, order, on: endpoint.address)) { _ in [] }
-        }
-        return try await .moving(order, summary: [], at: endpoint)
-    }
-
     fileprivate static func restoring(_ restore: Mutation, to queue: QueueID) -> Undo {
         Undo(
             target: queue, hint: "brings them back",
@@ -300,8 +285,8 @@ struct ListCopies: Request {
             words: Mutation.Words(
                 verb: "remove", inProgress: "Removing", noun: "copy", title: URL(filePath: found.path).lastPathComponent
             ),
-            target: ObjectID(vhost: "", name: found.path),
-            readBlastRadius: { _ in
+            target: ObjectID(vhost: "", name: found.path), changes: [],
+            readBlastRadius: { _, _ in
                 let isOnlyCopy = TakenFile(path: found.path) != nil
                 return BlastRadius(
                     needsTypedName: isOnlyCopy, warnings: isOnlyCopy ? ["Some of its messages exist nowhere else."] : []

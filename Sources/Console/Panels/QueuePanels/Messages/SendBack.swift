@@ -15,10 +15,13 @@ extension MessageFeed {
     mutating func settleSendBack(_ state: any PanelContext) -> [PanelEffect] {
         guard let sendBack, isActive, hold?.isReading == false, state.dialog == nil, state[QueuesPanel.self].move == nil
         else { return [] }
-        let order = sendBack.order.listing(log.rows.map(\.message), waiting: hold?.waiting ?? 0)
+        var order = sendBack.order.listing(log.rows.map(\.message), waiting: hold?.waiting ?? 0)
         if !sendBack.isAsked, !order.listed.isEmpty || order.remainder > 0 {
             self.sendBack?.isAsked = true
-            return [.confirm(.move(order, heldBy: ticket))]
+            // Where a "no" would cost messages, the user has agreed before they were read.
+            order.isReviewed = hold?.isHarmedByReturn != true
+            let move = Mutation.move(order, heldBy: ticket)
+            return [order.isReviewed ? .confirm(move) : .send(move)]
         }
         let reason = order.selection.isEmpty ? "the queue has no ready messages" : "no message matches the filter"
         self.sendBack?.result =

@@ -59,13 +59,12 @@ extension Mutation {
     package static func setPolicy(_ policy: PolicyInfo) -> Mutation {
         Mutation(
             words: Words(verb: "set", inProgress: "Setting", noun: policy.ref.noun, title: policy.title),
-            target: policy.id,
+            target: policy.id, changes: [.setPolicy(policy)],
             logged: [
                 "pattern": .string(policy.pattern), "apply_to": .string(policy.appliesTo),
                 "priority": .integer(policy.priority), "definition": .object(policy.definition),
             ],
-            readBlastRadius: { endpoint throws(EndpointError) in try await .setting(policy, at: endpoint) },
-            asksOnSideEffects: true,
+            readBlastRadius: { _, _ in BlastRadius { age in ["Applies at once: \(policy.settings) (\(age))."] } },
             perform: { context throws(EndpointError) in
                 if policy.isOperator {
                     try await context.endpoint.configuring.set([.operatorPolicy(policy)])
@@ -79,8 +78,8 @@ extension Mutation {
     package static func clearPolicy(_ id: ObjectID) -> Mutation {
         Mutation(
             words: Words(verb: "clear", inProgress: "Clearing", noun: "policy", title: id.name),
-            target: id,
-            readBlastRadius: { endpoint throws(EndpointError) in
+            target: id, changes: [.clearPolicy(id, isOperator: false)],
+            readBlastRadius: { endpoint, _ throws(EndpointError) in
                 try await .clearing(policy: id, isOperator: false, at: endpoint)
             },
             perform: { context throws(EndpointError) in
@@ -102,20 +101,11 @@ extension Mutation {
 }
 
 extension BlastRadius {
-    package static func setting(_ policy: PolicyInfo, at endpoint: any Inspecting) async throws(EndpointError)
-        -> BlastRadius
-    {
-        BlastRadius(effects: try await .read(.setPolicy(policy), at: endpoint)) { age in
-            ["Applies at once: \(policy.settings) (\(age))."]
-        }
-    }
-
     package static func clearing(
         policy id: ObjectID, isOperator: Bool, at endpoint: any Inspecting
     ) async throws(EndpointError) -> BlastRadius {
         let reading = try await PolicyReach.read(endpoint, id, isOperator: isOperator)
-        let effects = try await SideEffects.read(.clearPolicy(id, isOperator: isOperator), at: endpoint)
-        return BlastRadius(effects: effects) { reading.sentences(age: $0) }
+        return BlastRadius { reading.sentences(age: $0) }
     }
 }
 

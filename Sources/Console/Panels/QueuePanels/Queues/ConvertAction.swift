@@ -45,10 +45,6 @@ extension PanelContext {
         ).sorted()
         let variant = BulkDialog.Variant(
             mutations: ids.map(conversion),
-            read: { endpoint throws(EndpointError) in
-                let sentences = ConversionPlan.lines(of: try await ConversionPlan.read(ids, at: endpoint), for: ids)
-                return BlastRadius(warnings: sentences) { _ in [] }
-            },
             words: { _ in
                 [
                     "Converts them to quorum queues, one after another. Each keeps its name, its bindings and its messages."
@@ -59,46 +55,36 @@ extension PanelContext {
     }
 }
 
-extension ConversionPlan {
-    /// The sentences of several plans. One that all of them have comes once; the others begin with the name of their queue.
-    fileprivate static func lines(of plans: [Result<ConversionPlan, EndpointError>], for ids: [QueueID]) -> [String] {
-        let all = plans.map { plan in
-            switch plan {
-            case .success(let plan): Array(plan.lines.dropFirst())
-            case .failure(let error): ["It cannot be converted: \(error.reason)."]
-            }
-        }
-        let shared = (all.first ?? []).filter { line in all.allSatisfy { $0.contains(line) } }
-        return shared
-            + zip(ids, all).flatMap { id, lines in lines.filter { !shared.contains($0) }.map { "\(id.name): \($0)" } }
-    }
-}
-
 extension Mutation {
     /// Carries out a ``Conversion/order(for:safetyCopies:)``. It counts as a move, and shows its progress as one.
     package static func convert(_ order: MoveOrder) -> Mutation {
         let move = Mutation.move(order)
-        return Mutation(
+        var conversion = Mutation(
             words: Words(verb: "convert", inProgress: "Converting", noun: "queue", title: order.from.name),
-            target: order.from, kind: .conversion,
-            readBlastRadius: { endpoint throws(EndpointError) in
-                let plan = try await ConversionPlan.read([order.from], at: endpoint)[0].get()
-                return BlastRadius(warnings: plan.warnings) { _ in plan.details }
-            },
+            target: order.from, changes: [.convertQueue(order.from)], kind: .conversion,
+            readBlastRadius: { _, effects in BlastRadius { _ in effects.planDetails } },
             refusal: move.refusal, willStart: move.willStart,
-            perform: { context throws(EndpointError) in
-                guard let mover = context.mover as? any QueueLocking else {
-                    throw .notBegun("the conversion", reason: "no AMQP address is known")
-                }
-                let result = try await Conversion.run(order, at: context.endpoint, by: mover) { order, tally in
-                    context.post([
-                        QueuesPanel.change {
-                            $0.move?.order = order
-                            $0.move?.tally = tally
-                        }
-                    ])
-                }
-                return .converted(result)
-            }, usesAMQP: true, job: .move, didEnd: move.didEnd)
+            perform: converting(order), usesAMQP: true, job: .move, didEnd: move.didEnd)
+        var readdressing = order
+        readdressing.allowsReaddressing = true
+        conversion.performAtOwnRisk = converting(readdressing)
+        return conversion
+    }
+
+    private static func converting(_ order: MoveOrder) -> Work {
+        { context throws(EndpointError) in
+            guard let mover = context.mover as? any QueueLocking else {
+                throw .notBegun("the conversion", reason: "no AMQP address is known")
+            }
+            let result = try await Conversion.run(order, at: context.endpoint, by: mover) { order, tally in
+                context.post([
+                    QueuesPanel.change {
+                        $0.move?.order = order
+                        $0.move?.tally = tally
+                    }
+                ])
+            }
+            return .converted(result)
+        }
     }
 }

@@ -1,4 +1,5 @@
 import WarrenChanges
+import WarrenTopology
 
 /// A queue as the form describes it, with its dead-letter queue if it gets one.
 private struct NewQueue {
@@ -7,7 +8,7 @@ private struct NewQueue {
     private(set) var deadLetters: (id: QueueID, settings: QueueSettings)?
 
     /// `namesClassic`: whether the type of a classic queue is declared. The form refuses only what RabbitMQ would refuse.
-    init(_ fields: [Form.Field], namesClassic: Bool) throws(Form.Problem) {
+    init(_ fields: [Form.Field], namesClassic: Bool, isRabbitMQ: Bool) throws(Form.Problem) {
         id = QueueID(vhost: fields[.vhost].text, name: fields[.name].text)
         try Form.check(name: id.name, field: .name, what: "a queue")
         if id.vhost.isEmpty { throw Form.Problem(.vhost, "a vhost is required; the default one is \"/\"") }
@@ -38,9 +39,13 @@ private struct NewQueue {
             if type == .quorum {
                 (arguments["x-dead-letter-strategy"], arguments["x-overflow"]) = ("at-least-once", "reject-publish")
             }
+            // A dead letter arrives with its failed deliveries, so RabbitMQ 4's default limit would drop it at the first look.
+            let noLimit: [String: JSONValue] =
+                type == .quorum && isRabbitMQ
+                ? ["x-delivery-limit": .integer(QueueBehaviour.unreachableDeliveryLimit)] : [:]
             deadLetters = (
                 QueueID(vhost: id.vhost, name: name),
-                QueueSettings(durable: true, autoDelete: false, type: declared, arguments: [:])
+                QueueSettings(durable: true, autoDelete: false, type: declared, arguments: noLimit)
             )
         }
         arguments.merge(try Form.arguments(fields[.arguments].text, field: .arguments, known: .queueArguments)) { $1 }
@@ -59,16 +64,19 @@ private struct NewQueue {
     /// Everything that is created. A plain queue needs no words.
     var sentences: [String] {
         guard deadLetters != nil || !settings.arguments.isEmpty else { return [] }
-        let second = deadLetters.map { ["Creates \($0.id.name) for its rejected and expired messages."] } ?? []
-        return ["Creates \(id.name) with \(Form.text(of: settings.arguments))."] + second
+        let first = "Creates \(id.name) with \(Form.text(of: settings.arguments))."
+        guard let deadLetters else { return [first] }
+        let limit = deadLetters.settings.arguments["x-delivery-limit"].map { ", with x-delivery-limit=\($0)" } ?? ""
+        return [first, "Creates \(deadLetters.id.name) for its rejected and expired messages\(limit)."]
     }
 
     var mutation: Mutation {
         let plain = Mutation.declareQueue(id, settings)
         guard let (dead, deadSettings) = deadLetters else { return plain }
         return Mutation(
-            words: plain.words, target: id,
+            words: plain.words, target: id, changes: [.declareQueue(dead, deadSettings)] + plain.changes,
             logged: plain.logged.merging(["dead_letter_queue": .string(dead.name)]) { $1 }, request: settings,
+            readBlastRadius: plain.readBlastRadius,
             perform: { [id] context throws(EndpointError) in
                 // The arguments of a queue cannot change, so nothing is created for one that exists.
                 guard try await context.endpoint.existingQueue(id) == nil else {
@@ -95,7 +103,9 @@ extension Form {
         let isRabbitMQ4 = endpoint?.product == .rabbitMQ && endpoint?.isAtLeast(4, 0) == true
         let withDefaultType = vhosts.filter { $0.defaultQueueType != nil }.map(\.name)
         @Sendable func queue(_ fields: [Field]) throws(Problem) -> NewQueue {
-            try NewQueue(fields, namesClassic: isRabbitMQ4 || withDefaultType.contains(name: fields[.vhost].text))
+            try NewQueue(
+                fields, namesClassic: isRabbitMQ4 || withDefaultType.contains(name: fields[.vhost].text),
+                isRabbitMQ: endpoint?.product == .rabbitMQ)
         }
         return Form(
             "Declare a queue", verb: "Declare",
@@ -109,7 +119,7 @@ extension Form {
                 .text(.messageTTL).hint("seconds until a message expires; empty for no limit"),
                 .flag(.durable, true), .flag(.autoDelete, false), .arguments(.arguments, known: .queueArguments),
             ], at: now
-        ) { fields throws(Problem) in try queue(fields).mutation }
+        ) { fields throws(Problem) in try queue(fields).mutation.withPreview }
         .about { (try? queue($0).sentences) ?? [] }
     }
 }

@@ -53,9 +53,6 @@ private enum QueueChange: String {
         self == .purge ? copy.purge(inPlaceOf: mutation(copy.queue)) : copy.delete(inPlaceOf: mutation(copy.queue))
     }
 
-    func effects(on ids: [QueueID], at endpoint: any Inspecting) async throws(EndpointError) -> SideEffects {
-        self == .purge ? SideEffects.empty : try await .read(.deleteQueues(ids), at: endpoint)
-    }
 }
 
 extension PanelContext {
@@ -101,13 +98,8 @@ extension PanelContext {
             ? "No message count for \(words(unknown))"
             : isMuch ? "Many messages" : unchecked > 0 ? "\(words(unchecked)) not checked yet" : nil
         let ids = marked.map(\.id)
-        var plain = BulkDialog.Variant(mutations: ids.map { change.mutation($0) }, typingReason: typingReason) {
+        let plain = BulkDialog.Variant(mutations: ids.map { change.mutation($0) }, typingReason: typingReason) {
             [others] age in ["\(loss) (as listed \(age) ago)."] + others
-        }
-        if change == .delete {
-            plain.read = { endpoint throws(EndpointError) in
-                BlastRadius(effects: try await change.effects(on: ids, at: endpoint)) { _ in [] }
-            }
         }
         let verb = change.rawValue.capitalizedFirst
         var question = BulkDialog(
@@ -134,14 +126,8 @@ extension PanelContext {
         if change == .delete, queues.contains(where: { $0.type == .quorum }) {
             sentences.append("A message that is published to a quorum queue at the last moment is lost.")
         }
-        let ids = queues.map(\.id)
-        return BulkDialog.Variant(
-            mutations: copies.map(change.mutation(keeping:)),
-            read: { endpoint throws(EndpointError) in
-                BlastRadius(
-                    effects: try await change.effects(on: ids, at: endpoint),
-                    warnings: try await OtherProtocol.warnings(saving: ids, at: endpoint)
-                ) { _ in [] }
-            }, words: { [sentences] _ in sentences + leftOut })
+        return BulkDialog.Variant(mutations: copies.map(change.mutation(keeping:))) { [sentences] _ in
+            sentences + leftOut
+        }
     }
 }

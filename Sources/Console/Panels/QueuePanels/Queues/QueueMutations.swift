@@ -4,16 +4,27 @@ extension Mutation {
     package static func declareQueue(_ id: QueueID, _ settings: QueueSettings) -> Mutation {
         Mutation(
             words: Words(verb: "declare", inProgress: "Declaring", noun: "queue", title: id.name),
-            target: id,
+            target: id, changes: [.declareQueue(id, settings)],
             logged: [
                 "durable": .bool(settings.durable), "auto_delete": .bool(settings.autoDelete),
                 "arguments": .object(settings.arguments),
             ],
             request: settings,
+            readBlastRadius: { _, _ in BlastRadius { _ in ["Declares the queue \(id.name)."] } },
             perform: { context throws(EndpointError) in
                 try await context.endpoint.declareQueue(vhost: id.vhost, name: id.name, settings: settings)
                 return .accepted
             }, evidence: .queue(id, exists: true), creates: .queue(id))
+    }
+
+    /// Declares a deleted queue, unless it has been declared again. Deleting a queue is the only way to change its arguments.
+    fileprivate static func restoreQueue(_ id: QueueID, _ settings: QueueSettings) -> Mutation {
+        var restore = declareQueue(id, settings)
+        restore.perform = { [declare = restore.perform] context throws(EndpointError) in
+            guard try await context.endpoint.existingQueue(id) == nil else { return .accepted }
+            return try await declare(context)
+        }
+        return restore
     }
 
     /// The purge whose confirmation offers to keep the messages in a copy.
@@ -25,8 +36,8 @@ extension Mutation {
     package static func purgeQueue(_ id: QueueID) -> Mutation {
         Mutation(
             words: Words(verb: "purge", inProgress: "Purging", noun: "queue", title: id.name),
-            target: id, kind: .purge,
-            readBlastRadius: { endpoint throws(EndpointError) in
+            target: id, changes: [.purgeQueue(id)], kind: .purge,
+            readBlastRadius: { endpoint, _ throws(EndpointError) in
                 .purging(try await endpoint.queue(vhost: id.vhost, name: id.name))
             },
             perform: { context throws(EndpointError) in
@@ -39,13 +50,13 @@ extension Mutation {
     package static func deleteQueue(_ id: QueueID, ifEmpty: Bool, ifUnused: Bool, copy: QueueCopy? = nil) -> Mutation {
         Mutation(
             words: Words(verb: "delete", inProgress: "Deleting", noun: "queue", title: id.name),
-            target: id,
+            target: id, changes: [.deleteQueue(id)],
             logged: ["if_empty": .bool(ifEmpty), "if_unused": .bool(ifUnused)],
-            readBlastRadius: { endpoint throws(EndpointError) in
+            readBlastRadius: { endpoint, effects throws(EndpointError) in
                 let queue = try await endpoint.queue(vhost: id.vhost, name: id.name)
                 // The list on the screen may lack this field.
                 if let reason = queue.protection { throw .notBegun("the deletion", reason: reason) }
-                return .deleting(queue, effects: try await .read(.deleteQueues([id]), at: endpoint))
+                return .deleting(queue, effects: effects)
             },
             options: [
                 Option(label: "only if it is empty", isOn: ifEmpty) {
@@ -122,7 +133,7 @@ extension Undo {
             sentences: [
                 "With the same settings\(others) and \(bindings.count.counting("binding")).",
                 "Its messages are gone, and its consumers must subscribe again.",
-            ], steps: [.declareQueue(queue.id, settings)] + declarations + bindings.map(Mutation.bind),
+            ], steps: [.restoreQueue(queue.id, settings)] + declarations + bindings.map(Mutation.bind),
             refusal: queue.exclusive == true
                 ? "\(queue.name) was exclusive: only its client can declare it again" : nil)
     }

@@ -96,7 +96,7 @@ extension Mutation {
         Mutation(
             words: Words(
                 verb: "add member to", inProgress: "Adding a member to", noun: "queue", title: "\(id.name) on \(node)"),
-            target: id,
+            target: id, changes: [.rearrangeReplicas],
             logged: ["node": .string(node)],
             perform: { context throws(EndpointError) in
                 try await context.endpoint(as: (any ReplicaInspecting).self)
@@ -111,7 +111,7 @@ extension Mutation {
             words: Words(
                 verb: "remove member from", inProgress: "Removing a member from", noun: "queue",
                 title: "\(id.name) on \(node)"),
-            target: id,
+            target: id, changes: [.rearrangeReplicas],
             logged: ["node": .string(node)],
             refusal: { state in
                 // Other members may have gone down since the form was opened.
@@ -131,7 +131,7 @@ extension Mutation {
             words: Words(
                 verb: "move leader of", inProgress: "Moving the leader of", noun: "queue",
                 title: "\(id.name) to \(node)"),
-            target: id,
+            target: id, changes: [.rearrangeReplicas],
             logged: ["node": .string(node)],
             perform: { context throws(EndpointError) in
                 try await context.endpoint(as: (any ReplicaInspecting).self)

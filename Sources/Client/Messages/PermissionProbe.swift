@@ -1,0 +1,116 @@
+internal import NIOCore
+internal import NIOPosix
+internal import WarrenAMQP
+internal import WarrenAMQPClient
+package import WarrenManagementModel
+package import WarrenMessagesModel
+
+/// Asks a broker what the user of a connection may publish.
+///
+/// Only an administrator can read permissions, and nobody can read those from LDAP or OAuth. But a broker checks them when a
+/// message arrives, and queues a transaction's messages only at its commit (AMQP 0-9-1 §2.2.9). So the probe publishes empty
+/// messages in a transaction that it never commits. A refusal closes only the probe's own channel.
+actor PermissionProbe {
+    /// Each refusal costs a channel and a line in the broker's log. After this many, a refused key stands for its exchange.
+    private static let maxRefusals = 100
+
+    private let connection: ClientConnection
+    private var channel: ClientChannel?
+    private var refusals = 0
+
+    init(on connection: ClientConnection) { self.connection = connection }
+
+    /// The permissions among `wanted` that the user lacks. One without a key stands for all keys of its exchange.
+    /// It waits for as long as the broker blocks publishers.
+    func missing(among wanted: Set<WritePermission>) async throws(ClientError) -> Set<WritePermission> {
+        if wanted.count > 1, try await refusal(of: wanted) == nil { return [] }
+        var missing: Set<WritePermission> = []
+        for permission in wanted {
+            let wholeExchange = WritePermission(exchange: permission.exchange)
+            guard !missing.contains(wholeExchange), let reason = try await refusal(of: [permission]) else { continue }
+            // The reply code is the same for both kinds of permission.
+            let isAboutKey = reason.contains("access to topic '")
+            if !isAboutKey || refusals > Self.maxRefusals {
+                missing.insert(wholeExchange)
+            } else if permission.key != nil {
+                missing.insert(permission)
+            }
+        }
+        return missing
+    }
+
+    /// The broker's words if it refuses one of them.
+    private func refusal(of wanted: Set<WritePermission>) async throws(ClientError) -> String? {
+        let channel = try await transactionalChannel()
+        channel.onLoop { channel in
+            var properties = WireWriter()
+            BasicProperties().encode(into: &properties)
+            for permission in wanted {
+                let template = PublishTemplate(exchange: permission.exchange, key: permission.key ?? [])
+                channel.publish(
+                    template, properties: properties.bytes, body: UnsafeRawBufferPointer(start: nil, count: 0))
+            }
+        }
+        do throws(ClientError) {
+            try await channel.call(TxRollback())
+            return nil
+        } catch .refused(ReplyCode.accessRefused.rawValue, let text) {
+            self.channel = nil
+            refusals += 1
+            return text
+        }
+    }
+
+    private func transactionalChannel() async throws(ClientError) -> ClientChannel {
+        if let channel { return channel }
+        let opened = try await connection.openChannel()
+        try await opened.call(TxSelect())
+        channel = opened
+        return opened
+    }
+}
+
+extension MessageMover: PermissionChecking {
+    /// How long a check may take. A broker with a resource alarm does not answer a publisher.
+    private static let permissionPatience: Duration = .seconds(30)
+
+    package func missingPermissions(among wanted: Set<WritePermission>, in vhost: String, at endpoint: any Inspecting)
+        async throws(EndpointError) -> Set<WritePermission>
+    {
+        try await withConnection(to: vhost, at: endpoint) { connection in
+            let timeout = Task {
+                try await Task.sleep(for: Self.permissionPatience)
+                await connection.abort()
+            }
+            defer { timeout.cancel() }
+            do {
+                return try await PermissionProbe(on: connection).missing(among: wanted)
+            } catch ClientError.disconnected {
+                throw EndpointError.notBegun(
+                    "the move", reason: "the broker does not answer publishers; check it for a resource alarm")
+            }
+        }
+    }
+
+    /// The number of messages that are ready now. That of the management API is seconds old.
+    package func countReady(in queue: QueueID, at endpoint: any Inspecting) async throws(EndpointError) -> Int {
+        try await withConnection(to: queue.vhost, at: endpoint) { try await $0.openChannel().count(queue.name).ready }
+    }
+
+    private func withConnection<Value>(
+        to vhost: String, at endpoint: any Inspecting, _ work: (ClientConnection) async throws -> Value
+    ) async throws(EndpointError) -> Value {
+        var connection: ClientConnection?
+        do {
+            let end = try await Self.connect(
+                to: Destination(self, at: endpoint, vhost: vhost), on: MultiThreadedEventLoopGroup.singleton.next())
+            connection = end.connection
+            let value = try await work(end.connection)
+            await end.connection.close()
+            return value
+        } catch {
+            await connection?.close()
+            throw EndpointError(ending: "the move", error) ?? .unreachable("AMQP", reason: "\(error)")
+        }
+    }
+}

@@ -1,0 +1,79 @@
+import WarrenBasics
+import WarrenManagementModel
+import WarrenTopology
+
+/// The rules about shovels and federation links.
+extension Auditor {
+    /// An upstream has one finding of a rule, however many links use it.
+    var forwarding: [Finding] {
+        let known = survey.forwarders
+        let links =
+            known.links
+            ?? survey.exchanges.flatMap { known.links(of: $0.id, policy: policies.definition($0.policy, in: $0.vhost)) }
+        let vhosts = Set(survey.exchanges.map(\.vhost.exact))
+        let audited = (known.shovels + links).filter { forwarder in
+            [forwarder.id, forwarder.destination?.id].contains { $0.map { vhosts.contains($0.vhost.exact) } == true }
+        }
+        return audited.flatMap { [withoutTarget($0), unconfirmed($0), backlog(of: $0)].compactMap { $0 } }.uniqued(
+            on: \.key)
+    }
+
+    private func finding(_ rule: Rule, _ severity: Severity, _ forwarder: Forwarder, loss: String, remedy: String)
+        -> Finding
+    {
+        func step(_ end: Forwarder.End?) -> Path.Step { Path.Step(.end, end?.title ?? "an unknown end") }
+        let kind: Path.Kind = forwarder.kind == .shovel ? .shovel : .upstream
+        return Finding(
+            rule: rule, severity: severity,
+            path: Path([
+                step(forwarder.source), Path.Step(kind, forwarder.id.name, isWeak: true), step(forwarder.destination),
+            ]),
+            subject: Finding.Subject(kind: kind, id: forwarder.id), loss: loss, remedy: remedy)
+    }
+
+    private func withoutTarget(_ shovel: Forwarder) -> Finding? {
+        guard shovel.kind == .shovel, let end = shovel.destination, let route = routing.route(of: shovel),
+            route.isComplete, route.queues.isEmpty
+        else { return nil }
+        guard end.isQueue else {
+            return finding(
+                .shovelWithoutTarget, survey.isLive ? .critical : .warning, shovel,
+                loss: "The shovel drops every message, because \(end.title) routes them to no queue.",
+                remedy: "Bind a queue to \(end.id.name), or delete the shovel.")
+        }
+        // A shovel declares its queue when it connects.
+        guard shovel.isConnected == true else { return nil }
+        let holdsMessages = shovel.destinationProtocol == "local"
+        return finding(
+            .shovelWithoutTarget, holdsMessages ? .warning : .critical, shovel,
+            loss:
+                "The shovel \(holdsMessages ? "is stuck" : "drops every message"), because \(end.title) does not exist.",
+            remedy: "Declare the queue again, and then restart the shovel.")
+    }
+
+    private func unconfirmed(_ forwarder: Forwarder) -> Finding? {
+        guard let mode = forwarder.ackMode, mode != "on-confirm" else { return nil }
+        return finding(
+            .forwardingUnconfirmed, .warning, forwarder,
+            loss: "With the ack mode \(mode), messages in flight are lost when a connection or a node fails.",
+            remedy: "Set its ack-mode to on-confirm.")
+    }
+
+    private func backlog(of forwarder: Forwarder) -> Finding? {
+        guard survey.broker.product == .rabbitMQ, forwarder.deletesBacklog == true else { return nil }
+        if forwarder.kind == .shovel {
+            return finding(
+                .backlogDeleted, .warning, forwarder,
+                loss:
+                    "The shovel reads through a temporary queue, which is deleted with its messages whenever the shovel reconnects.",
+                remedy: "Bind a durable queue to the exchange, and make that queue the shovel's source.")
+        }
+        return finding(
+            .backlogDeleted, .warning, forwarder,
+            loss:
+                "The messages that wait on the upstream are deleted when a link is restarted, or when its policy or upstream changes.",
+            remedy:
+                "Set the upstream's resource-cleanup-mode to never. Do so while no messages wait, because that change deletes them too."
+        )
+    }
+}

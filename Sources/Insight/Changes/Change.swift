@@ -1,0 +1,56 @@
+package import WarrenAudit
+package import WarrenManagementModel
+package import WarrenMessagesModel
+
+/// Something that Warren does to a broker, or proposes to do.
+///
+/// ``SideEffects/read(_:at:)`` predicts the consequences. Its switch over these cases has no default, so a new kind of change
+/// does not compile until it has an answer.
+package enum Change: Sendable {
+    case declareQueue(QueueID, QueueSettings)
+    case purgeQueue(QueueID)
+    case deleteQueue(QueueID)
+    /// Replaces a classic queue with a quorum queue.
+    case convertQueue(QueueID)
+    case declareExchange(ObjectID, ExchangeSettings)
+    case deleteExchange(ObjectID)
+    case bind(BindingInfo)
+    case unbind(BindingInfo)
+
+    case publish(to: ObjectID, key: String)
+    /// Reads, moves, saves, restores or drops messages.
+    case move(MoveOrder)
+    case tail(TailOrder)
+
+    case setPolicy(PolicyInfo)
+    case clearPolicy(ObjectID, isOperator: Bool)
+    case setParameter(ObjectID, component: String, value: JSONValue)
+    case clearParameter(ObjectID, component: String)
+    case restartShovel(ObjectID)
+    /// Takes the link's `identity`.
+    case restartLink(ObjectID)
+
+    case closeConnection(String)
+    case set(Setting)
+    case clear(Setting.ID)
+    case deleteVhost(String)
+
+    /// Adds, removes or synchronises replicas, or moves leaders.
+    case rearrangeReplicas
+    case enableFeatureFlag
+    case injectFault
+    /// Starts or stops a drill or the probe, which use only queues of their own.
+    case testTraffic
+}
+
+extension FixStep {
+    package var change: Change {
+        switch self {
+        case .declareQueue(let id, let arguments): .declareQueue(id, QueueSettings(arguments: arguments))
+        case .declareFanout(let id): .declareExchange(id, ExchangeSettings(type: "fanout"))
+        case .bind(let binding): .bind(binding)
+        case .setPolicy(let policy, _): .setPolicy(policy)
+        case .addMember, .synchronise, .spreadLeaders: .rearrangeReplicas
+        }
+    }
+}

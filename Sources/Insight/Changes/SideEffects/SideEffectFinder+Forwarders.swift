@@ -1,0 +1,131 @@
+import WarrenManagementModel
+import WarrenTopology
+
+/// What changes do to shovels and federation links, as seen on RabbitMQ 4.3.6.
+extension SideEffectFinder {
+    /// Stops forwarders in good order, whether or not they start again. One that is not connected holds no messages, and
+    /// cannot delete its backlog.
+    mutating func stop(_ forwarders: [Forwarder]) throws(Part) {
+        for forwarder in forwarders where forwarder.isConnected != false {
+            guard forwarder.deletesBacklog == false else {
+                if effects.backlogs.contains(where: { $0.forwarder == forwarder }) { continue }
+                effects.backlogs.append(SideEffects.Backlog(forwarder: forwarder, count: try backlog(of: forwarder)))
+                continue
+            }
+            if forwarder.ackMode == "on-confirm" {
+                effects.mayResend.insert(forwarder.title)
+            } else {
+                warn(.inFlightLost(ackMode: forwarder.ackMode ?? "unknown"), of: forwarder.title)
+            }
+        }
+    }
+
+    private func backlog(of forwarder: Forwarder) throws(Part) -> Int? {
+        guard let source = forwarder.source, source.isLocal else { return nil }
+        let queues = try topology.queues(in: source.id.vhost).filter { forwarder.consumes($0.id) }
+        return queues.count == 1 ? try topology.figures(of: queues[0].id)?.messages : nil
+    }
+
+    /// Sets a parameter, or clears it if the value is null. The broker ignores a value that it already has.
+    mutating func setParameter(_ id: ObjectID, of component: String, to value: JSONValue) throws(Part) {
+        let parameter = ParameterInfo(vhost: id.vhost, component: component, name: id.name, value: value)
+        if component == ParameterInfo.operatorPolicyComponent {
+            if value == .null { return try apply(.clearPolicy(id, isOperator: true)) }
+            // The broker refuses a value of the wrong shape, and says why.
+            for setting in (try? parameter.settings(in: id.vhost)) ?? [] { try set(setting) }
+        }
+        guard
+            [Forwarders.shovelComponent, Forwarders.upstreamComponent, Forwarders.upstreamSetComponent].contains(
+                component)
+        else { return }
+        let forwarders = try topology.forwarders()
+        guard forwarders.value(of: component, id) != value else { return }
+        edits.parameters.append(parameter)
+        switch component {
+        case Forwarders.shovelComponent:
+            let old = forwarders.shovels.filter { $0.id == id }
+            try stop(old)
+            if let source = Forwarders(parameters: [parameter]).shovels.first?.source, source.isQueue,
+                source != old.first?.source
+            {
+                warn(.shovelDrains(source: source.title), of: id.name)
+            }
+        case Forwarders.upstreamComponent:
+            try stop(forwarders.all.filter { $0.kind == .queueLink && $0.id == id })
+            for exchange in try topology.exchanges(in: id.vhost) {
+                try stop(try links(of: exchange).filter { $0.id == id })
+            }
+        default:
+            for exchange in try topology.exchanges(in: id.vhost) {
+                let policy = try topology.policy(named: exchange.policy, in: id.vhost)
+                if policy[component]?.stringValue === id.name { try stop(try links(of: exchange)) }
+            }
+        }
+    }
+
+    private func links(of exchange: ExchangeInfo) throws(Part) -> [Forwarder] {
+        let policy = try topology.policy(named: exchange.policy, in: exchange.vhost)
+        guard policy.keys.contains(where: { $0.hasPrefix(Forwarders.upstreamComponent) }) else { return [] }
+        return try topology.forwarders().links(of: exchange.id, policy: policy)
+    }
+
+    /// Any difference restarts the links of an exchange, even in a priority or in an operator policy that has only settings
+    /// for queues (findings/operator-policy-deletes-federation-backlog.sh).
+    mutating func findLinksWithNewPolicy(in vhost: String, before: PolicyIndex, after: PolicyIndex) throws(Part) {
+        for exchange in try topology.exchanges(in: vhost) where exchange.policy != nil {
+            let differs = [false, true].contains {
+                before.matching(exchange.id, .exchange, isOperator: $0)
+                    != after.matching(exchange.id, .exchange, isOperator: $0)
+            }
+            if differs { try stop(try links(of: exchange)) }
+        }
+    }
+
+    mutating func findForwardersOfDeletedObjects() throws(Part) {
+        guard !edits.deletedQueues.isEmpty || !edits.deletedExchanges.isEmpty else { return }
+        for id in edits.deletedExchanges.sorted() {
+            if let exchange = try topology.exchange(id) { try stop(try links(of: exchange)) }
+        }
+        for shovel in try topology.forwarders().shovels {
+            let source = deleted(shovel.source)
+            if let source, source.isLocal {
+                warn(
+                    source.isQueue ? .shovelRedeclares(queue: source.id.name) : .shovelStalls(target: source.title),
+                    of: shovel.id.name)
+            }
+            // Two ends with the same name are on different brokers.
+            guard let target = deleted(shovel.destination), target.isLocal || source?.isLocal != true else { continue }
+            warn(warning(for: shovel, without: target), of: shovel.id.name)
+        }
+    }
+
+    /// The end, if an object with its name and vhost is deleted.
+    private func deleted(_ end: Forwarder.End?) -> Forwarder.End? {
+        guard let end else { return nil }
+        return (end.isQueue ? edits.deletedQueues : edits.deletedExchanges).contains(end.id) ? end : nil
+    }
+
+    private func warning(for shovel: Forwarder, without target: Forwarder.End) -> SideEffects.Warning {
+        guard target.isLocal else { return .shovelMayLoseTarget(target.title) }
+        guard target.isQueue else { return .shovelStalls(target: target.title) }
+        if shovel.isConnected == false { return .shovelRedeclares(queue: target.id.name) }
+        switch shovel.destinationProtocol {
+        case "local": return .shovelStalls(target: target.title)
+        case "amqp10": return .shovelRedeclares(queue: target.id.name)
+        default: return .shovelDrops(target: target.title)
+        }
+    }
+
+    mutating func findForwarders(ofDeletedVhost vhost: String) throws(Part) {
+        for exchange in try topology.exchanges(in: vhost) { try stop(try links(of: exchange)) }
+        for shovel in try topology.forwarders().shovels {
+            if shovel.id.vhost === vhost {
+                try stop([shovel])
+            } else if [shovel.source, shovel.destination].contains(where: {
+                $0?.isLocal == true && $0?.id.vhost === vhost
+            }) {
+                warn(.shovelStalls(target: "vhost \(vhost)"), of: shovel.id.name)
+            }
+        }
+    }
+}

@@ -1,0 +1,65 @@
+import WarrenManagementModel
+import WarrenPattern
+
+/// What changes of users, permissions and vhosts do to connected clients.
+extension SideEffectFinder {
+    mutating func set(_ setting: Setting) throws(Part) {
+        switch setting {
+        case .operatorPolicy(var policy):
+            policy.isOperator = true
+            try apply(.setPolicy(policy))
+        case .vhost(let vhost): if let type = vhost.defaultQueueType { try setDefaultQueueType(type, in: vhost.name) }
+        case .permission(let permission):
+            try limitWriting(by: permission.user, in: permission.vhost, to: permission.write)
+        case .topicPermission(let topic):
+            guard topic.write != ".*", try isConnected(topic.user, to: topic.vhost) else { return }
+            warn(
+                .permissionWithdrawn(user: topic.user),
+                of: "\(topic.exchange) with a key that does not match \(topic.write)")
+        // Passwords and limits apply only to what clients open from now on.
+        case .user, .userLimit, .vhostLimit, .globalParameter, .tracing: break
+        }
+    }
+
+    mutating func clear(_ id: Setting.ID) throws(Part) {
+        switch id.kind {
+        case .operatorPolicy: try apply(.clearPolicy(ObjectID(vhost: id.vhost, name: id.name), isOperator: true))
+        case .user: closed += try topology.connections().filter { $0.user === id.name }
+        case .permission: try limitWriting(by: id.name, in: id.vhost, to: "")
+        case .vhost, .topicPermission, .userLimit, .vhostLimit, .globalParameter, .tracing: break
+        }
+    }
+
+    private func isConnected(_ user: String, to vhost: String) throws(Part) -> Bool {
+        try topology.connections().contains { $0.user === user && $0.vhost === vhost }
+    }
+
+    private mutating func limitWriting(by user: String, in vhost: String, to expression: String) throws(Part) {
+        guard expression != ".*", try isConnected(user, to: vhost),
+            let old = try topology.permissions(in: vhost).first(where: { $0.user === user })
+        else { return }
+        let names = try topology.exchanges(in: vhost).filter { $0.internal != true }.map {
+            $0.name.isEmpty ? "amq.default" : $0.name
+        }
+        func permitted(by expression: String) throws -> Set<String> {
+            expression.isEmpty ? [] : Set(try names.filter(Pattern(expression).matches))
+        }
+        do {
+            for name in try permitted(by: old.write).subtracting(permitted(by: expression)) {
+                warn(.permissionWithdrawn(user: user), of: name)
+            }
+        } catch {
+            effects.notChecked.insert("the clients of \(user) (\(error))")
+        }
+    }
+
+    /// The broker adds the default type to a declaration without one, and then finds it different from the existing queue.
+    private mutating func setDefaultQueueType(_ type: String, in vhost: String) throws(Part) {
+        guard type != "classic", try topology.broker().product == .rabbitMQ,
+            try topology.vhosts().contains(where: { $0.name === vhost && $0.defaultQueueType != type })
+        else { return }
+        for queue in try topology.queues(in: vhost) where queue.type == .classic && queue.durable == true {
+            if queue.exclusive != true, queue.autoDelete != true { warn(.defaultQueueType, of: queue.name) }
+        }
+    }
+}

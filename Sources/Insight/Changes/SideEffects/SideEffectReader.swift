@@ -1,0 +1,176 @@
+import WarrenAudit
+import WarrenBasics
+import WarrenManagementModel
+import WarrenMessagesModel
+import WarrenTopology
+
+/// Reads what ``SideEffectFinder`` asks for, and adds the plans of moves and the audit's findings to its result.
+/// It keeps what it has read, so one reader can judge several alternatives at little cost.
+struct SideEffectReader {
+    /// The audit needs every queue and binding of a vhost. On a larger one that would delay each dialog by seconds.
+    private static let maxAuditedQueues = 2_000
+    /// The policy keys with which a queue drops messages.
+    private static let limits = ["message-ttl", "expires", "max-length", "max-length-bytes", "delivery-limit"]
+
+    let endpoint: any Inspecting
+    var topology = TopologyExcerpt()
+
+    mutating func effects(of changes: [Change]) async throws(EndpointError) -> SideEffects {
+        let finder = try await answer { topology throws(TopologyExcerpt.Part) in
+            try SideEffectFinder(changes, in: topology)
+        }
+        var effects = finder.effects
+        try addPlans(ofConversions: finder.conversions, to: &effects)
+        try await addPlans(ofMoves: finder.moves, after: finder.edits, to: &effects)
+        for vhost in finder.edits.vhosts {
+            do throws(EndpointError) {
+                try await audit(vhost, after: finder.edits, into: &effects)
+            } catch let error where error != .cancelled {
+                effects.notChecked.insert("the audit's rules (\(error.reason))")
+            }
+        }
+        effects.notChecked.formUnion(topology.unreadable)
+        // The plan of a conversion names the new delivery limit.
+        if !finder.conversions.isEmpty { effects.expectedFindings.removeAll { $0.rule == .deliveryLimit } }
+        return effects
+    }
+
+    /// Asks a question again and again, each time with the part of the topology that it has missed.
+    private mutating func answer<Value>(_ question: (TopologyExcerpt) throws(TopologyExcerpt.Part) -> Value)
+        async throws(EndpointError) -> Value
+    {
+        while true {
+            let missing: TopologyExcerpt.Part
+            do throws(TopologyExcerpt.Part) { return try question(topology) } catch { missing = error }
+            try await topology.read(missing, at: endpoint)
+        }
+    }
+
+    // MARK: Plans
+
+    /// A sentence that several plans share comes once. The others begin with the name of their queue.
+    private func addPlans(ofConversions conversions: [TopologyExcerpt.Conversion], to effects: inout SideEffects)
+        throws(EndpointError)
+    {
+        if conversions.count == 1 {
+            let plan = try conversions[0].plan.get()
+            effects.planWarnings += plan.warnings
+            effects.planDetails += plan.details
+            return
+        }
+        let all = conversions.map { conversion in
+            switch conversion.plan {
+            case .success(let plan): Array(plan.lines.dropFirst())
+            case .failure(let error): ["It cannot be converted: \(error.reason)."]
+            }
+        }
+        let shared = (all.first ?? []).filter { line in all.allSatisfy { $0.contains(line) } }
+        effects.planWarnings += shared
+        for (conversion, lines) in zip(conversions, all) {
+            effects.planWarnings += lines.filter { !shared.contains($0) }.map { "\(conversion.queue.name): \($0)" }
+        }
+    }
+
+    private func addPlans(ofMoves orders: [MoveOrder], after edits: TopologyEdits, to effects: inout SideEffects)
+        async throws(EndpointError)
+    {
+        // A plan for each of many queues would read the whole vhost each time.
+        if orders.count > 1, orders.allSatisfy({ !$0.publishes && $0.safetyCopies != nil }) {
+            effects.planWarnings += try await OtherProtocol.warnings(saving: orders.map(\.from), at: endpoint)
+            return
+        }
+        for order in orders {
+            if case .file(let file) = order.source, edits.newQueues[order.from] != nil {
+                // Its queue does not exist yet.
+                effects.planWarnings += RestoreNotes.warnings(about: file, order, on: endpoint.address)
+                continue
+            }
+            // A form asks while a name is being typed, and the plan reads the whole vhost.
+            if case .queue(let name) = order.target {
+                _ = try await endpoint.listedQueue(QueueID(vhost: order.from.vhost, name: name), withStatistics: false)
+            }
+            let notice = MoveNotice(try await MovePlan.read(order, at: endpoint))
+            effects.planWarnings += notice.warnings
+            effects.planDetails += notice.destinations + notice.details
+            if notice.risksLoss { effects.needsOwnConfirmation = true }
+        }
+    }
+
+    // MARK: The audit
+
+    private mutating func audit(_ vhost: String, after edits: TopologyEdits, into effects: inout SideEffects)
+        async throws(EndpointError)
+    {
+        let broker = try await endpoint.capabilities()
+        let isTooLarge = try await answer { topology throws(TopologyExcerpt.Part) in
+            try topology.queueCount(in: vhost) > Self.maxAuditedQueues
+        }
+        let before = try await answer { topology throws(TopologyExcerpt.Part) in
+            try topology.definitions(of: vhost, withObjects: !isTooLarge)
+        }
+        let after = edits.applied(to: before, in: vhost, on: broker)
+        findLimitedDeadLetters(in: after, of: vhost, after: edits, on: broker, into: &effects)
+        guard !isTooLarge else {
+            effects.notChecked.insert(
+                "the audit's rules (the vhost has more than \(Self.maxAuditedQueues.grouped) queues)")
+            return
+        }
+        for finding in after.findings(addedSince: before, on: broker) where !effects.alreadyNames(finding) {
+            let isOfNewQueue = finding.subject.kind == .queue && edits.newQueues[finding.subject.id] != nil
+            if isOfNewQueue, finding.severity < .critical {
+                effects.expectedFindings.append(finding)
+            } else {
+                effects.findings.append(finding)
+            }
+        }
+    }
+
+    /// A policy that is meant for a work queue often matches the name of its dead-letter queue too.
+    private func findLimitedDeadLetters(
+        in definitions: VhostDefinitions, of vhost: String, after edits: TopologyEdits, on broker: EndpointCapabilities,
+        into effects: inout SideEffects
+    ) {
+        guard !edits.newQueues.isEmpty else { return }
+        let future = VhostTopology(
+            vhost: vhost, on: broker, queues: definitions.queues, exchanges: definitions.exchanges,
+            bindings: definitions.bindings, policies: definitions.policies)
+        let policies = PolicyIndex(definitions.policies, on: broker)
+        for source in definitions.queues {
+            let targets = future.deadLetterRoutes(of: source.name)?.routes.flatMap(\.queues) ?? []
+            for target in targets.compactMap(future.behaviour(of:)) where !target.hasDeadLetterExchange {
+                let queue = target.queue
+                guard edits.newQueues[source.id] != nil || edits.newQueues[queue.id] != nil else { continue }
+                for isOperator in [false, true] {
+                    guard
+                        let policy = policies.matching(
+                            queue.id, PolicySubject(queueType: queue.type), isOperator: isOperator)
+                    else { continue }
+                    let settings = Self.limits.filter { $0 != "delivery-limit" || target.deliveryLimit != nil }
+                        .compactMap { key in policy.definition[key].map { "\(key)=\($0)" } }
+                    if settings.isEmpty { continue }
+                    effects.warnings[
+                        .deadLettersLimited(policy: policy.name, settings: settings.joined(separator: ", ")),
+                        default: []
+                    ].insert(queue.name)
+                }
+            }
+        }
+    }
+}
+
+extension SideEffects {
+    /// Whether another side effect says the same as a finding, and more exactly.
+    fileprivate func alreadyNames(_ finding: Finding) -> Bool {
+        let subject = finding.subject.id
+        if finding.rule == .dropHead { return overflows[subject] != nil }
+        return warnings.contains { warning, names in
+            switch (finding.rule, warning) {
+            case (.deadLetterMissing, .deadLettersLost), (.brokenAlternate, .alternateLost),
+                (.shovelWithoutTarget, .shovelDrops),
+                (.shovelWithoutTarget, .shovelStalls), (.shovelWithoutTarget, .shovelRedeclares):
+                names.contains(subject.name)
+            default: false
+            }
+        }
+    }
+}

@@ -1,0 +1,132 @@
+import WarrenAudit
+import WarrenBasics
+import WarrenManagementModel
+import WarrenTopology
+
+extension SideEffects {
+    /// The side effects in whole sentences, the worst first: a low screen cuts the last ones.
+    package var sentences: [String] {
+        let dropped = overflows.filter { !$0.value.isDeadLettered }
+        let about = overflows.values.allSatisfy(\.isExact) ? "" : "about "
+        func counts(_ counts: [QueueID: Int], _ sentence: (_ total: String, _ names: String) -> String) -> [String] {
+            let names = counts.sorted { ($1.value, $0.key) < ($0.value, $1.key) }.map {
+                $0.key.name + (counts.count > 1 ? " (\($0.value.grouped))" : "")
+            }
+            let total = about + Array(counts.values).saturatedSum.counting("message")
+            return counts.isEmpty ? [] : [sentence(total, Figures.some(names))]
+        }
+        let parts: [[String]] = [
+            backlogSentences,
+            Self.deleting(exclusiveQueues, "exclusive queue"),
+            Self.deleting(autoDeleteQueues, "auto-delete queue"),
+            counts(dropped.mapValues(\.count)) { "A length limit drops \($0) from the head of \($1)." },
+            counts(overflows.filter(\.value.isDeadLettered).mapValues(\.count)) {
+                "A length limit dead-letters \($0) from the head of \($1)."
+            },
+            counts(refusedDeadLetters) { "A full queue rejects dead letters: \($0) sent to \($1)." },
+            counts(deadLetters) { "Dead-letters \($0) to \($1)." },
+            Self.deleting(exchanges.map(\.name), "auto-delete exchange"),
+            warnings.sorted { $0.key < $1.key }.map { $0.key.sentence(about: Figures.some($0.value.sorted())) },
+            Self.sentences(for: findings + expectedFindings),
+            mayResend.isEmpty ? [] : ["Messages in flight may arrive twice: \(Figures.some(mayResend.sorted()))."],
+            Self.deleting(bindings.map { "\($0.source) → \($0.destination)" }, "binding"),
+            notChecked.isEmpty ? [] : ["Not checked: \(Figures.some(notChecked.sorted()))."],
+        ]
+        return parts.flatMap { $0 }
+    }
+
+    private static func deleting(_ queues: [QueueInfo], _ noun: String) -> [String] {
+        let counts = queues.compactMap(\.messages)
+        let messages =
+            counts.count < queues.count ? "an unknown number of messages" : counts.saturatedSum.counting("message")
+        return deleting(queues.map(\.name), noun, " with \(messages)")
+    }
+
+    private static func deleting(_ names: [String], _ noun: String, _ contents: String = "") -> [String] {
+        names.isEmpty ? [] : ["Also deletes \(names.count.counting(noun))\(contents): \(Figures.some(names))."]
+    }
+
+    private var backlogSentences: [String] {
+        let links = backlogs.filter { $0.forwarder.kind != .shovel }
+        let shovels = backlogs.filter { $0.forwarder.kind == .shovel }.map(\.forwarder.id.name)
+        var sentences: [String] = []
+        if !links.isEmpty {
+            let counts = links.compactMap(\.count)
+            let messages =
+                counts.count < links.count
+                ? "an unknown number of messages" : counts.saturatedSum.counting("message") + " now"
+            let condition =
+                links.contains { $0.forwarder.deletesBacklog == true }
+                ? "" : ", unless its resource-cleanup-mode is never"
+            sentences.append(
+                "The backlog on the upstream will be deleted (\(messages))\(condition): \(Figures.some(links.map(\.forwarder.title))). Messages published there before a link is back are lost too."
+            )
+        }
+        if !shovels.isEmpty {
+            sentences.append(
+                "The temporary queue of the shovel \(Figures.some(shovels)) is deleted. Messages in it, and those published meanwhile, are lost."
+            )
+        }
+        return sentences
+    }
+
+    /// One sentence for each rule.
+    private static func sentences(for findings: [Finding]) -> [String] {
+        findings.uniqued(on: \.rule).map { first in
+            let others = findings.count { $0.rule == first.rule } - 1
+            return
+                "New audit finding for \(first.subject.title)\(others > 0 ? " and \(others.grouped) more" : ""): \(first.loss)"
+        }
+    }
+}
+
+extension SideEffects.Warning {
+    fileprivate func sentence(about names: String) -> String {
+        switch self {
+        case .automaticAcks:
+            "Messages from \(names) are consumed with automatic acks. Those that were sent but not processed yet are lost, not requeued."
+        case .returnAtDeliveryLimit:
+            "This counts as a failed delivery, so messages at the delivery limit are dropped from \(names)."
+        case .shovelDrops(let target):
+            "The shovel \(names) publishes to \(target). It will keep running and drop every message."
+        case .shovelStalls(let target): "The shovel \(names) uses \(target), and will stop moving messages."
+        case .shovelRedeclares(let queue):
+            "The shovel \(names) will declare \(queue) again, without its present arguments and bindings."
+        case .shovelMayLoseTarget(let target):
+            "The shovel \(names) publishes to \(target). If that is this broker, the shovel may drop every message."
+        case .shovelFeedsConversion(let queue):
+            "The shovel \(names) publishes to \(queue), and may drop messages while that is being replaced."
+        case .shovelDrains(let source): "The shovel \(names) starts at once, and removes the messages from \(source)."
+        case .inFlightLost(let mode):
+            "Messages in flight may be lost, because the ack mode is \(mode): \(names)."
+        case .permissionWithdrawn(let user):
+            "\(user) has open connections. The broker will close their channels when they publish to \(names)."
+        case .unroutableTaken:
+            "Mandatory publishers to \(names) do not get unroutable messages back, and assume that they were delivered. Dead letters that a quorum queue is holding for lack of a route are lost."
+        case .deadLettersLimited(let policy, let settings):
+            "The policy \(policy) also matches \(names), and will drop dead letters there: \(settings)."
+        case .defaultQueueType:
+            "Clients that declare an existing classic queue without x-queue-type will fail (406): \(names)."
+        case .unknownOwner: "May delete exclusive queues whose owner the broker does not report: \(names)."
+        case .unknownConsumers: "May delete auto-delete queues whose consumers the broker does not report: \(names)."
+        case .unknownCount: "A length limit may drop messages from queues with no message count yet: \(names)."
+        case .unknownPattern: "A limit may drop messages: the console cannot evaluate the pattern of \(names)."
+        case .unknownRoute: "Dead letters whose keys match no binding are dropped: \(names)."
+        case .starved(let exchange):
+            "\(names) gets no more messages from the consistent-hash exchange \(exchange), although its other binding "
+                + "stays listed. Remove that one too, then bind it again."
+        case .partition(let superStream):
+            "The super stream \(superStream) loses partitions: \(names). Its keys may go to other partitions, out of order."
+        case .deadLettersLost: "These queues lose their dead-letter exchange, so dead letters are dropped: \(names)."
+        case .alternateLost: "Exchanges lose their alternate exchange, and drop unroutable messages: \(names)."
+        case .messagesExpire(let time): "Messages expire after \(Figures.age(.milliseconds(time))) in \(names)."
+        case .queueExpires(let time):
+            "Queues are deleted with their messages after \(Figures.age(.milliseconds(time))) without use: \(names)."
+        case .retention: "Streams discard their oldest segments to meet the new retention: \(names)."
+        case .mirrorsEnd: "These queues lose their mirrors, so their messages are then on one node only: \(names)."
+        case .appliesToQuorumQueues:
+            "Without ha-mode, the policy's other settings also apply to these quorum queues: \(names)."
+        case .policyReplaced(let policy): "The policy \(policy) no longer applies to \(names)."
+        }
+    }
+}

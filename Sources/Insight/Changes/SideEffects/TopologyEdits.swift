@@ -1,0 +1,67 @@
+import WarrenAudit
+import WarrenManagementModel
+import WarrenTopology
+
+/// How the declarations of a broker differ after some changes, including what the broker deletes by itself.
+struct TopologyEdits {
+    struct PolicyKey: Hashable {
+        let id: ObjectID
+        let isOperator: Bool
+    }
+
+    /// New queues, and those that replace a converted one.
+    var newQueues: [QueueID: QueueInfo] = [:]
+    var newExchanges: [ObjectID: ExchangeInfo] = [:]
+    var newBindings: [BindingInfo] = []
+    var deletedQueues: Set<QueueID> = []
+    var deletedExchanges: Set<ObjectID> = []
+    var removedBindings: Set<BindingInfo> = []
+    /// Nil for a policy that is cleared.
+    var policies: [PolicyKey: PolicyInfo?] = [:]
+    /// Those of shovels and federation. One that is cleared has the value null.
+    var parameters: [ParameterInfo] = []
+
+    /// The vhosts in which something differs.
+    var vhosts: [String] {
+        let objects: [[ObjectID]] = [
+            Array(newQueues.keys), Array(newExchanges.keys), newBindings.map(\.sourceID), Array(deletedQueues),
+            Array(deletedExchanges),
+            removedBindings.map(\.sourceID), policies.keys.map(\.id),
+        ]
+        return (objects.joined().map(\.vhost) + parameters.compactMap(\.vhost)).distinctNames.sorted()
+    }
+
+    var vhostsWithNewPolicies: [String] { policies.keys.map(\.id.vhost).distinctNames.sorted() }
+
+    func replaces(_ policy: PolicyInfo) -> Bool {
+        policies[PolicyKey(id: policy.id, isOperator: policy.isOperator)] != nil
+    }
+
+    func applied(to old: [PolicyInfo], in vhost: String) -> [PolicyInfo] {
+        old.filter { !replaces($0) } + policies.values.compactMap { $0?.vhost === vhost ? $0 : nil }
+    }
+
+    func applied(to old: VhostDefinitions, in vhost: String, on broker: EndpointCapabilities) -> VhostDefinitions {
+        var new = old
+        new.policies = applied(to: old.policies, in: vhost)
+        new.queues.removeAll { deletedQueues.contains($0.id) || newQueues[$0.id] != nil }
+        new.queues += newQueues.values.filter { $0.vhost === vhost }
+        new.exchanges.removeAll { deletedExchanges.contains($0.id) }
+        new.exchanges += newExchanges.values.filter { $0.vhost === vhost }
+        new.bindings.removeAll(where: removedBindings.contains)
+        new.bindings += newBindings.filter { $0.vhost === vhost }
+        for parameter in parameters { new.forwarders.apply(parameter) }
+
+        let index = PolicyIndex(new.policies, on: broker)
+        let hasNewPolicies = new.policies != old.policies
+        for (place, queue) in new.queues.enumerated() where hasNewPolicies || newQueues[queue.id] != nil {
+            let choice = index.choice(for: queue)
+            new.queues[place].policy = choice.policy
+            new.queues[place].effectivePolicyDefinition = choice.definition
+        }
+        for (place, exchange) in new.exchanges.enumerated() where hasNewPolicies || newExchanges[exchange.id] != nil {
+            new.exchanges[place].policy = index.matching(exchange.id, .exchange)?.name
+        }
+        return new
+    }
+}

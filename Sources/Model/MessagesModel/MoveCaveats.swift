@@ -1,0 +1,61 @@
+import WarrenBasics
+package import WarrenManagementModel
+import WarrenTopology
+
+/// What the user must know about messages that have arrived at their target.
+package struct MoveCaveats: Hashable, Sendable {
+    /// How many were published with each kind of change; see ``Placement``.
+    private var withoutPermission = 0
+    private var withoutRetryRoute = 0
+    private var withNewKey = 0
+    private var withNewDeadLetterRoute = 0
+    /// The target queues that drop messages when they are full, and that other clients used meanwhile.
+    package var sharedTargets: Set<ExactName> = []
+    /// See ``MovePlan/lateSubscribers(of:at:)``; nil if that could not be read.
+    package var lateSubscribers: Set<ExactName>? = []
+
+    package init() {}
+
+    /// Counts a message that is being published.
+    package mutating func count(_ placement: Placement, of order: MoveOrder) {
+        if placement.lacksPermission { withoutPermission += 1 }
+        if placement.losesRetryRoute { withoutRetryRoute += 1 }
+        // Any other order has announced these, while a conversion promises the same messages.
+        guard order.conversionLeg != nil else { return }
+        if placement.change == .key { withNewKey += 1 }
+        if placement.deadLetters != .none { withNewDeadLetterRoute += 1 }
+    }
+
+    mutating func add(_ other: MoveCaveats) {
+        withoutPermission += other.withoutPermission
+        withoutRetryRoute += other.withoutRetryRoute
+        withNewKey += other.withNewKey
+        withNewDeadLetterRoute += other.withNewDeadLetterRoute
+        sharedTargets.formUnion(other.sharedTargets)
+        lateSubscribers = both(lateSubscribers, other.lateSubscribers).map { $0.union($1) }
+    }
+
+    /// For the result of an order.
+    var clauses: [String] {
+        func list(_ names: Set<ExactName>) -> String { Figures.some(names.sorted().map(\.wrappedValue)) }
+        let counts = [
+            (
+                withoutPermission,
+                "went through the default exchange, because the user may not write to the original one"
+            ),
+            (withoutRetryRoute, "can no longer be retried by exchange and key"),
+            (withNewKey, "got the queue's name as the routing key"),
+            (withNewDeadLetterRoute, "will take another route if dead-lettered"),
+        ]
+        var clauses = counts.filter { $0.0 > 0 }.map { "\($0.grouped) \($1)" }
+        if !sharedTargets.isEmpty {
+            clauses.append("Warren cannot tell whether other publishers made \(list(sharedTargets)) drop messages")
+        }
+        if lateSubscribers != [] {
+            clauses.append(
+                "queues that were bound meanwhile may have got copies" + (lateSubscribers.map { ": " + list($0) } ?? "")
+            )
+        }
+        return clauses
+    }
+}

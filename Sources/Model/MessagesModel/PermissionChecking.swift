@@ -1,0 +1,57 @@
+package import WarrenManagementModel
+package import WarrenTopology
+
+/// What a publisher needs a permission for (RabbitMQ, "Access Control").
+package struct WritePermission: Hashable, Sendable {
+    @ExactName package var exchange: String
+    /// Only a topic exchange has permissions for routing keys. Nil stands for the exchange as a whole.
+    package var key: RoutingKey?
+
+    package init(exchange: String, key: RoutingKey? = nil) {
+        self.exchange = exchange
+        self.key = key
+    }
+
+    /// Through the default exchange, any message can reach any queue.
+    package static let defaultExchange = WritePermission(exchange: "")
+
+    /// Why nothing can be done without this permission.
+    package var refusal: String {
+        "the user has no write permission for the exchange \(exchange.isEmpty ? "amq.default" : exchange)"
+    }
+}
+
+/// A mover that can ask the broker what its user may publish. No queue gets a message from that.
+package protocol PermissionChecking: MessageMoving {
+    /// The permissions among `wanted` that the user lacks.
+    /// - Throws: If the broker cannot be reached, or is blocking publishers.
+    func missingPermissions(among wanted: Set<WritePermission>, in vhost: String, at endpoint: any Inspecting)
+        async throws(EndpointError) -> Set<WritePermission>
+}
+
+extension PermissionChecking {
+    /// Why messages should not even be read for sending back, because they could not go and would be harmed by their return.
+    /// - Throws: If the broker cannot be asked.
+    package func obstacle(to plan: MovePlan, at endpoint: any Inspecting) async throws(EndpointError) -> String? {
+        guard plan.isHarmedByReturn else { return nil }
+        if let missing = try await missingPermissions(
+            among: [.defaultExchange], in: plan.order.from.vhost, at: endpoint
+        ).first {
+            return missing.refusal
+        }
+        // With several origins, only the messages could tell which of them needs room.
+        guard plan.expectedOrigins.count == 1, let origin = plan.expectedOrigins.first,
+            let limit = origin.capacity?.maxLength,
+            try await endpoint.listedQueue(origin.queue.id, withStatistics: true).consumers ?? 0 == 0
+        else { return nil }
+        let room = max(
+            0, limit - max(0, try await endpoint.listedQueue(origin.queue.id, withStatistics: false).messages ?? 0))
+        var count = plan.order.count
+        if count == MoveOrder.all {
+            count = try await endpoint.listedQueue(plan.order.from, withStatistics: false).messages ?? 0
+        }
+        return count > room
+            ? "\(origin.queue.name) is full after \(room.counting("more message")); make room, or give a lower count"
+            : nil
+    }
+}

@@ -1,0 +1,52 @@
+import WarrenManagementModel
+import WarrenTopology
+
+extension VhostTopology {
+    /// The exchanges through which a message may have reached a queue, and cannot be sent to that queue alone.
+    ///
+    /// A message whose key is the queue's name does not count, because the default exchange serves it equally well.
+    func sharedExchanges(feeding queue: String) -> [String] {
+        let paths = paths(to: queue)
+        return paths.keys.sorted().map(\.wrappedValue).filter { name in
+            guard let exchange = routingExchange(name), exchange.info.internal != true else { return false }
+            let own = paths[name.exact] ?? []
+            if route(from: name, keys: nil).passesPlugin || exchange.type == "headers" { return true }
+            return own.contains { binding in
+                guard exchange.type == "fanout" || binding.routingKey !== queue else { return false }
+                return exchange.bindings.contains {
+                    leadsElsewhere($0, than: queue) && $0.overlaps(binding, in: exchange)
+                }
+            }
+        }
+    }
+
+    /// The bindings that lead to a queue, directly or through other exchanges, by their source.
+    func paths(to queue: String) -> [ExactName: [BindingInfo]] {
+        var paths: [ExactName: [BindingInfo]] = [:]
+        var waiting = bindings(to: queue, isQueue: true)
+        while let binding = waiting.popLast() {
+            guard !binding.source.isOfConversion else { continue }
+            if paths[binding.source.exact] == nil { waiting += bindings(to: binding.source, isQueue: false) }
+            paths[binding.source.exact, default: []].append(binding)
+        }
+        return paths
+    }
+
+    private func leadsElsewhere(_ binding: BindingInfo, than queue: String) -> Bool {
+        let reached =
+            binding.destinationType == .queue
+            ? [binding.destination] : route(from: binding.destination, keys: nil).queues.map(\.wrappedValue)
+        return reached.contains { $0 !== queue && !$0.hasPrefix(TailOrder.queuePrefix) }
+    }
+}
+
+extension BindingInfo {
+    /// Whether one routing key can match both bindings.
+    fileprivate func overlaps(_ other: BindingInfo, in exchange: RoutingExchange) -> Bool {
+        switch exchange.type {
+        case "direct": routingKey === other.routingKey
+        case "topic": TopicOverlap.patterns(routingKey, other.routingKey)?.isEmpty != true
+        default: true
+        }
+    }
+}
