@@ -37,6 +37,11 @@ package struct MoveNotice: Hashable, Sendable {
             targetWarnings = Array(warnings.dropFirst(earlierWarnings))
         }
         warnings += OtherProtocol.allCases.filter(plan.protocols.contains).map(\.warning)
+        if plan.target?.isAdministrator == false, order.target == .origin || order.isRestore {
+            details.append(
+                "If you may not write to a message's exchange, it arrives through the default exchange, and can no longer be retried by exchange and key."
+            )
+        }
         if order.target == .origin {
             details.append("x-death moves to \(MoveOrder.previousDeathsHeader), so retry counters are reset.")
         }

@@ -11,8 +11,8 @@ package struct Forwarders: Sendable {
     package private(set) var shovels: [Forwarder]
     /// Nil if the broker does not list them. ``links(of:policy:)`` then derives them from a policy.
     package private(set) var links: [Forwarder]?
-    /// False if the user may read neither their states nor their definitions.
-    package private(set) var isReadable = true
+    /// Why some of them are not known, as a clause; nil if all are.
+    package private(set) var gap: String?
     /// With their passwords, so that a change of one can be detected.
     private var parameters: [ParameterInfo]
 
@@ -45,12 +45,21 @@ package struct Forwarders: Sendable {
             try await (endpoint as? any Configuring)?.runtimeParameters(vhost: nil)
         }
         var found = Forwarders(shovels: shovels, links: links, parameters: parameters ?? [])
-        found.isReadable = parameters != nil || !lacksTag
+        guard parameters == nil else { return found }
+        if lacksTag {
+            found.gap = "they require the monitoring tag"
+        } else if found.shovels.contains(where: { $0.isConnected == true && $0.destination == nil }) {
+            found.gap = "the ends of a local shovel require the policymaker tag"
+        }
         return found
     }
 
     /// The shovels, and the links that the broker lists.
     package var all: [Forwarder] { shovels + (links ?? []) }
+
+    package var vhostsWithUpstreams: [String] {
+        parameters.filter { $0.component == Self.upstreamComponent }.compactMap(\.vhost).distinctNames
+    }
 
     /// The stored value of a parameter, which may hold passwords.
     package func value(of component: String, _ id: ObjectID) -> JSONValue? {

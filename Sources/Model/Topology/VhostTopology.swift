@@ -38,6 +38,9 @@ package final class VhostTopology: Sendable {
             policies: needsPolicies ? try await endpoint.allPolicies(vhost: vhost) : [])
     }
 
+    /// Whether the user is an administrator, or the broker has no users.
+    package var isAdministrator: Bool { broker.user?.has(.administrator) != false }
+
     /// Nil if there is no such queue.
     package func behaviour(of queue: ExactName) -> QueueBehaviour? {
         queues[queue].map { QueueBehaviour($0, on: broker, in: self) }

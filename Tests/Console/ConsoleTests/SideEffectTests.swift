@@ -31,10 +31,13 @@ struct SideEffectTests {
             return parameters
         }
         func shovels() throws(EndpointError) -> [ShovelInfo] {
-            var shovels = ShovelInfo.list(
-                reports: [], parameters: try runtimeParameters(vhost: nil).filter { $0.component == "shovel" })
-            for place in shovels.indices { shovels[place].state = "running" }
-            return shovels
+            let defined = try runtimeParameters(vhost: nil).filter { $0.component == "shovel" }
+            // As RabbitMQ 4.3.6 reports a local shovel.
+            let reports: [ShovelInfo] = defined.flatMap {
+                Fixture.decoded(#"[{"vhost":"/","name":"\#($0.name)","state":"running","src_uri":"","dest_uri":""}]"#)
+                    as [ShovelInfo]
+            }
+            return ShovelInfo.list(reports: reports, parameters: defined)
         }
         func federationLinks() throws(EndpointError) -> [FederationLink] {
             guard let links else { throw .refused("the list", reason: "a plugin is missing") }
@@ -257,6 +260,7 @@ struct SideEffectTests {
                 value: ["uri": "amqp://other", "resource-cleanup-mode": "never"]),
             .clearParameter(id("far"), component: "federation-upstream"), .deleteExchange(id("events")),
             .deleteVhost("/"),
+            .setParameter(id("unused"), component: "federation-upstream-set", value: .array([])),
         ]
         var unlisted = broker
         unlisted.links = nil

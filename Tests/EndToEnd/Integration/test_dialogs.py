@@ -67,11 +67,12 @@ class Shop:
         self.place.policy("full", "^inbox$", {"max-length": 0, "overflow": "reject-publish"})
         self.place.declare("inbox", "classic")
         self.place.bind("inbox", "events")
-        self.parameter("federation-upstream", "far", {"uri": f"amqp:///{far.vhost}", "prefetch-count": 1, **settings})
-        self.place.policy("federate", "^events$", {"federation-upstream": "far"}, apply_to="exchanges")
+        self.parameter("federation-upstream", f"far-{far.vhost}", {"uri": f"amqp:///{far.vhost}", "prefetch-count": 1, **settings})
+        self.place.policy("federate", "^events$", {"federation-upstream": f"far-{far.vhost}"}, apply_to="exchanges")
         eventually(lambda: [each["status"] for each in self.place.api("GET", "federation-links")] == ["running"], "the link")
         eventually(lambda: any(binding["source"] == "events" for binding in far.api("GET", "bindings")), "its binding")
         self.publish("event", 100, "events", far)
+        far.wait(far.api("GET", "queues")[0]["name"], 99)
 
     def remaining(self):
         """The bodies of all messages in queues and in Warren's files."""
@@ -142,7 +143,7 @@ def expect_dead_restored(shop):
     assert "refund.*" in [binding["routing_key"] for binding in shop.place.api("GET", "queues", "/dead/bindings")]
 
 
-BACKLOG_DELETED = Says(r"backlog on the upstream will be deleted \(100 messages now\)")
+BACKLOG_DELETED = Says(r"backlog on the upstream will be deleted \(100 messages at present\)")
 DROPS_15 = Says("drops 15 messages from the head of dead")
 TAKE_ALL = [*browse(10), "X", Says("Remove all 20"), "dead", "\r", Shows("exist only")]
 PERMISSION = [*select("users", "app-{name}"), "p", Shows("CWR")]

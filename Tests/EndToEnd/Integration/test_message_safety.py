@@ -330,7 +330,7 @@ def check_busy(case, place, _):
     loses_retries = place.ready("work") < len(in_work)
     if loses_retries:
         assert case.is_audited or case.write == "^(?!shop)", said
-        assert re.search("retr(y|ies)", said) and (case.action != "convert" or case.readdresses), said
+        assert re.search("retr(y|ie)", said) and (case.action != "convert" or case.readdresses), said
     return {case.action, *["announced loss of retries"] * loses_retries, *["refused"] * any(result.returncode for result in done)}
 
 

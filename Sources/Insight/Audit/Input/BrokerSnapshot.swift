@@ -51,8 +51,8 @@ package struct BrokerSnapshot: Sendable {
         survey.nodes =
             try await survey.optional("Nodes") { () throws(EndpointError) in try await endpoint.nodes() } ?? []
         survey.forwarders = try await .read(at: endpoint)
-        if !survey.forwarders.isReadable {
-            survey.gaps.append("Shovels and federation links were not checked: they require the monitoring tag.")
+        if let gap = survey.forwarders.gap {
+            survey.gaps.append("Shovels and federation links were not checked: \(gap).")
         }
         let overview = try await endpoint.overview()
         if overview.statisticsDisabled == true {

@@ -58,8 +58,8 @@ extension Auditor {
         // A stream keeps its messages after a delivery. A link of AMQP 1.0 has its credit instead of a prefetch.
         guard queue.kind != .stream, !queue.isTemporary, var all = consumers[queue.id] else { return [] }
         // A shovel or a link inside the broker has no address. Other rules judge it by its definition.
-        if survey.forwarders.all.contains(where: { $0.consumes(queue.id) }) {
-            all.removeAll { $0.channelDetails?.peerHost == nil }
+        if survey.forwarders.all.contains(where: { $0.consumes(queue.id) || $0.source == nil }) {
+            all.removeAll { $0.channelDetails?.peerHost == nil && !$0.isLink }
         }
         func step(_ some: [ConsumerInfo], via: String) -> [Path.Step]? {
             guard let first = some.first else { return nil }

@@ -50,17 +50,20 @@ extension SideEffectFinder {
             {
                 warn(.shovelDrains(source: source.title), of: id.name)
             }
-        case Forwarders.upstreamComponent:
-            try stop(forwarders.all.filter { $0.kind == .queueLink && $0.id == id })
-            for exchange in try topology.exchanges(in: id.vhost) {
-                try stop(try links(of: exchange).filter { $0.id == id })
-            }
-        default:
-            for exchange in try topology.exchanges(in: id.vhost) {
-                let policy = try topology.policy(named: exchange.policy, in: id.vhost)
-                if policy[component]?.stringValue === id.name { try stop(try links(of: exchange)) }
-            }
+        case Forwarders.upstreamComponent where value == .null: try stop(try allLinks().filter { $0.id == id })
+        // The broker restarts more links than the parameter belongs to.
+        case Forwarders.upstreamComponent: try stop(try allLinks().filter { $0.id.name === id.name })
+        default: try stop(try allLinks())
         }
+    }
+
+    private func allLinks() throws(Part) -> [Forwarder] {
+        if let listed = try topology.forwarders().links { return listed }
+        var derived: [Forwarder] = []
+        for vhost in try topology.forwarders().vhostsWithUpstreams {
+            for exchange in try topology.exchanges(in: vhost) { derived += try links(of: exchange) }
+        }
+        return derived
     }
 
     private func links(of exchange: ExchangeInfo) throws(Part) -> [Forwarder] {

@@ -54,12 +54,13 @@ extension SideEffects {
             let counts = links.compactMap(\.count)
             let messages =
                 counts.count < links.count
-                ? "an unknown number of messages" : counts.saturatedSum.counting("message") + " now"
+                ? "an unknown number of messages" : counts.saturatedSum.counting("message") + " at present"
+            let names = links.map { "\($0.forwarder.title) in vhost \($0.forwarder.id.vhost)" }
             let condition =
                 links.contains { $0.forwarder.deletesBacklog == true }
                 ? "" : ", unless its resource-cleanup-mode is never"
             sentences.append(
-                "The backlog on the upstream will be deleted (\(messages))\(condition): \(Figures.some(links.map(\.forwarder.title))). Messages published there before a link is back are lost too."
+                "The backlog on the upstream will be deleted (\(messages))\(condition): \(Figures.some(names)). Messages published there before a link is back are lost too."
             )
         }
         if !shovels.isEmpty {

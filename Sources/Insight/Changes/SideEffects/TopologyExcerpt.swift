@@ -239,8 +239,8 @@ struct TopologyExcerpt: Sendable {
         case .vhosts: allVhosts = try await endpoint.vhosts()
         case .forwarders:
             allForwarders = try await Forwarders.read(at: endpoint)
-            if allForwarders?.isReadable == false {
-                unreadable.insert("shovels and federation links (they require the monitoring tag)")
+            if let gap = allForwarders?.gap {
+                unreadable.insert("shovels and federation links (\(gap))")
             }
         case .connection(let name) where connectionsByName.isEmpty:
             connectionsByName[name] = try await endpoint.connections(ListRequest(nameFilter: name)).items

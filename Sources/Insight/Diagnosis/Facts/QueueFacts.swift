@@ -73,7 +73,7 @@ final class QueueFacts {
         return listed.map { consumer in
             // A local shovel has no connection. Nor has a client that has just left.
             guard let client = facts.client(of: consumer.channelDetails, in: id.vhost) else {
-                return facts.observed.shovels.values.contains { $0.forwarder.consumes(id) } ? .infinity : 0
+                return facts.observed.shovels.values.contains { $0.mayConsume(id) } ? .infinity : 0
             }
             guard let connection = facts.observed.connections[client.connection] else { return 0 }
             return connection.info.connectedAt.map { facts.wallClock + facts.now - Seconds($0) / 1_000 } ?? .infinity

@@ -277,6 +277,11 @@ struct ShovelRecord {
     var ran = Timeline<Bool>()
     /// Stays at 0 where the broker does not count it.
     var forwarded = Timeline<Int>()
+
+    /// Without its parameter, only the name of a local shovel's source is known, and not its vhost.
+    func mayConsume(_ queue: QueueID) -> Bool {
+        forwarder.source == nil ? info.source.queue == queue.name : forwarder.consumes(queue)
+    }
 }
 
 extension ShovelInfo {

@@ -48,6 +48,8 @@ package struct ShovelInfo: Hashable, Sendable, Codable {
         fileprivate mutating func fill(_ prefix: String, _ value: (String) -> JSONValue?) {
             for (name, path) in Self.fields where self[keyPath: path] == nil {
                 switch value("\(prefix)_\(name)")?.hidingPasswords {
+                // RabbitMQ 4.3.6 reports the URIs of a local shovel as empty. Only its parameter has their vhosts.
+                case .string("")? where name == "uri": break
                 case .string(let text)?: self[keyPath: path] = text
                 case .array(let texts)?: self[keyPath: path] = texts.map(\.description).joined(separator: ", ")
                 default: break

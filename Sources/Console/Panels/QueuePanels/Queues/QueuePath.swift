@@ -38,9 +38,9 @@ struct QueuePath: Sendable {
             add("→", forwarder, "to", forwarder.destination, depth: 0)
         }
         addFailures(of: name, depth: 0, above: [name])
-        if !forwarders.isReadable {
+        if let gap = forwarders.gap {
             lines.append(
-                .row("  Shovels and federation links are not shown: they require the monitoring tag.", .dim, nil))
+                .row("  Shovels and federation links may be missing: \(gap).", .dim, nil))
         }
     }
 

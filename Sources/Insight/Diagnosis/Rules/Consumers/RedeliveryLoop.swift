@@ -1,5 +1,6 @@
 import WarrenBasics
 import WarrenManagementModel
+import WarrenTopology
 
 /// The same messages are delivered again and again: a consumer requeues them at once, or crashes on them.
 struct RedeliveryLoop: Rule {
@@ -14,6 +15,8 @@ struct RedeliveryLoop: Rule {
     let acksPerSecond: Double
     /// Whether consumers keep leaving and coming back.
     let isCrashing: Bool
+    /// The shovel or link that consumes the queue, if any.
+    let forwarder: Forwarder?
     let clients: [Client]
 
     static func find(in facts: Facts) -> [Finding] {
@@ -33,6 +36,7 @@ struct RedeliveryLoop: Rule {
             let cause = Self(
                 isCertain: isLoop, redeliveriesPerSecond: rate, acksPerSecond: acks,
                 isCrashing: queue.record.arrivals.change(over: facts.windows[2]) > clients.count,
+                forwarder: facts.connectedForwarders.first { $0.consumes(queue.id) },
                 clients: clients.count == 1 ? clients : [])
             let users = cause.isCrashing ? clients.compactMap { $0.user.map { BrokerObject(.user, $0) } } : []
             return cause.finding(
@@ -62,7 +66,10 @@ struct RedeliveryLoop: Rule {
     }
 
     var remedies: [Remedy] {
-        [
+        if let forwarder {
+            return [Remedy("The target of the \(forwarder.title) refuses the messages. Make room there.")]
+        }
+        return [
             Remedy("Make the consumer reject the message without requeueing, so it goes to a dead-letter queue."),
             Remedy(.browse, "Stop the consumer, then find the message at the head of the queue and move it elsewhere."),
         ]
