@@ -37,7 +37,7 @@ package struct MoveNotice: Hashable, Sendable {
             targetWarnings = Array(warnings.dropFirst(earlierWarnings))
         }
         warnings += OtherProtocol.allCases.filter(plan.protocols.contains).map(\.warning)
-        if plan.target?.isAdministrator == false, order.target == .origin || order.isRestore {
+        if plan.target?.isAdministrator == false, order.target == .origin || plan.targetQueue != nil {
             details.append(
                 "If you may not write to a message's exchange, it arrives through the default exchange, and can no longer be retried by exchange and key."
             )
@@ -196,7 +196,7 @@ package struct MoveNotice: Hashable, Sendable {
         }
         details.append(
             "Each message keeps its routing key, unless the key names another queue. Its exchange changes to the "
-                + "default exchange if the original one does not lead to the target alone, or if you may not write to it."
+                + "default exchange if the original one does not lead to the target alone."
         )
     }
 

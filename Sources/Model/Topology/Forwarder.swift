@@ -79,6 +79,11 @@ package struct Forwarder: Hashable, Sendable {
     /// The protocol with which a shovel publishes: "amqp091", "amqp10" or "local". Nil if its definition is not known.
     package var destinationProtocol: String? { definition.map { $0["dest-protocol"]?.stringValue ?? "amqp091" } }
 
+    /// Whether a shovel declares the queue at one of its ends if that is missing.
+    package func declares(_ end: End) -> Bool {
+        end.isQueue && definition?[end == source ? "src-predeclared" : "dest-predeclared"] != true
+    }
+
     /// Whether the messages that wait for it are deleted when it stops in good order; nil if that is not known.
     ///
     /// Whatever reads from an exchange collects the messages in a queue of its own. A shovel's queue is exclusive, and a link

@@ -13,6 +13,8 @@ package struct Forwarders: Sendable {
     package private(set) var links: [Forwarder]?
     /// Why some of them are not known, as a clause; nil if all are.
     package private(set) var gap: String?
+    /// Whether the broker has silently left out those of the vhosts in which the user has no permission.
+    package private(set) var isFiltered = false
     /// With their passwords, so that a change of one can be detected.
     private var parameters: [ParameterInfo]
 
@@ -29,22 +31,25 @@ package struct Forwarders: Sendable {
         guard try await endpoint.capabilities().forwardsMessages, let plugins = endpoint as? any Forwarding else {
             return Forwarders(links: [])
         }
-        var refusals: [EndpointError] = []
-        func optional<Value>(_ read: () async throws(EndpointError) -> Value?) async throws(EndpointError) -> Value? {
-            do throws(EndpointError) {
-                return try await read()
-            } catch let error where error.isRefusal {
-                refusals.append(error)
-                return nil
-            }
+        let configuring = endpoint as? any Configuring
+        async let shovelList = outcome { () async throws(EndpointError) in try await plugins.shovels() }
+        async let linkList = outcome { () async throws(EndpointError) in try await plugins.federationLinks() }
+        async let parameterList = outcome { () async throws(EndpointError) in
+            try await configuring?.runtimeParameters(vhost: nil) ?? []
         }
-        let shovels = try await optional { () throws(EndpointError) in try await plugins.shovels() }
-        let links = try await optional { () throws(EndpointError) in try await plugins.federationLinks() }
-        let lacksTag = refusals.contains { if case .forbidden = $0 { true } else { false } }
-        let parameters = try await optional { () throws(EndpointError) in
-            try await (endpoint as? any Configuring)?.runtimeParameters(vhost: nil)
+        var lacksTag = false
+        func optional<Value>(_ list: Result<Value, EndpointError>, isOfPlugin: Bool) throws(EndpointError) -> Value? {
+            guard case .failure(let error) = list, error.isRefusal else { return try list.get() }
+            if case .forbidden = error, isOfPlugin { lacksTag = true }
+            return nil
         }
+        let shovels = try optional(await shovelList, isOfPlugin: true)
+        let links = try optional(await linkList, isOfPlugin: true)
+        let parameters = try optional(await parameterList, isOfPlugin: false)
         var found = Forwarders(shovels: shovels, links: links, parameters: parameters ?? [])
+        if shovels != nil || links != nil {
+            found.isFiltered = try await endpoint.capabilities().user?.has(.administrator) == false
+        }
         guard parameters == nil else { return found }
         if lacksTag {
             found.gap = "they require the monitoring tag"
@@ -52,6 +57,13 @@ package struct Forwarders: Sendable {
             found.gap = "the ends of a local shovel require the policymaker tag"
         }
         return found
+    }
+
+    /// `async let` loses the type of an error, so the error travels in a result.
+    private static func outcome<Value>(of read: @Sendable () async throws(EndpointError) -> Value) async -> Result<
+        Value, EndpointError
+    > {
+        do { return .success(try await read()) } catch { return .failure(error) }
     }
 
     /// The shovels, and the links that the broker lists.

@@ -140,7 +140,7 @@ func declareExchange() throws {
     _ = state.press(["c", .enter])
     #expect(state.lines.contains { $0.contains("! an exchange needs a name") })
     _ = state.press(["n", "e", "w", .tab, .tab, .right, .right, .enter])
-    let effects = state.pressAndCheck([.enter])
+    let effects = state.press([.enter])
     #expect(
         performed(effects)
             == .declareExchange(ObjectID(vhost: "/", name: "new"), ExchangeSettings(type: "topic")))

@@ -207,8 +207,8 @@ struct SideEffectTests {
             (["max-length": 20, "overflow": "drop-head"], []),
             (["max-length": 5], ["A length limit drops 15 messages from the head of jobs."]),
             (["max-length-bytes": 500], ["A length limit drops about 15 messages from the head of jobs."]),
-            (["message-ttl": 60_000], ["Messages expire after 60s in jobs."]),
-            (["expires": 60_000], ["Queues are deleted with their messages after 60s without use: jobs."]),
+            (["message-ttl": 60_000], ["Messages expire after 1 minute in jobs."]),
+            (["expires": 60_000], ["Queues are deleted with their messages after 1 minute without use: jobs."]),
             (
                 ["max-length": 5, "dead-letter-exchange": "missing"],
                 [
@@ -274,6 +274,9 @@ struct SideEffectTests {
         }
         #expect(try await unlisted.predicts(.setPolicy(reprioritised)).hasPrefix("The backlog"))
         #expect(try await broker.predicts(.setPolicy(broker.policyList[0])) == "")
+        var bound = broker
+        bound.bindingList = [BindingInfo(vhost: "/", source: "events", destination: "inbox")]
+        #expect(try await bound.predicts(.unbind(bound.bindingList[0])).contains("will lead to no queue"))
         var unfederated = broker
         unfederated.policyList = []
         #expect(
@@ -302,7 +305,16 @@ struct SideEffectTests {
             (["dest-queue": "jobs", "dest-uri": "amqp:///staging"], delete, nil),
             (["src-queue": "jobs", "src-uri": "amqp://mq"], delete, nil),
             (["src-queue": "jobs"], delete, "will declare jobs again"),
-            (["dest-exchange": "events"], .unbind(binding), "The shovel drops every message"),
+            (["dest-exchange": "events"], .unbind(binding), "keep running and drop every message"),
+            (
+                ["dest-exchange": "events", "dest-uri": "amqp://mq"], .deleteQueue(id("other")),
+                "loses its last queue. If that is this broker"
+            ),
+            (["src-queue": "jobs", "src-predeclared": true], delete, "will stop moving messages"),
+            (
+                [:], .setParameter(id("s"), component: "shovel", value: shovel(["dest-exchange": "unbound"]).value),
+                "The shovel drops every message"
+            ),
             (["src-queue": "jobs"], restart, "may arrive twice"),
             (["src-queue": "jobs", "ack-mode": "no-ack"], restart, "may be lost, because the ack mode is no-ack"),
             (["src-exchange": "events"], restart, "temporary queue of the shovel s is deleted"),
@@ -313,7 +325,8 @@ struct SideEffectTests {
         ]
         for (fields, change, words) in cases {
             let broker = Broker(
-                queueList: [queue("jobs"), queue("other")], exchangeList: [exchange("", "direct"), exchange("events")],
+                queueList: [queue("jobs"), queue("other")],
+                exchangeList: [exchange("", "direct"), exchange("events"), exchange("unbound")],
                 bindingList: [binding], parameters: [shovel(fields)])
             let said = try await broker.predicts(change)
             #expect(words.map { said.contains($0) } ?? said.isEmpty, "\(fields): \(said)")

@@ -29,6 +29,9 @@ extension ConfirmDialog: ConsoleDialog {
         ]
         lines += (mutation.usesAMQP ? state.amqpAddressLines : []) + [.empty]
         switch lookup {
+        case .pending where followsForm:
+            lines += DialogLine.wrap(
+                "Checking for side effects. If there are none, the change is made without a question …", .text, width)
         case .pending: lines.append(.text("Refreshing the \(words.noun) …", .text))
         case .failed(let error): lines += DialogLine.wrap(error.message, .critical, width, limit: 4)
         case .known(let radius):
@@ -37,7 +40,10 @@ extension ConfirmDialog: ConsoleDialog {
         if stops.contains(.name) {
             let reason = typingReason == .manyMessages ? "Many messages" : "No message count yet"
             let request = typingReason == .always ? "Type" : "\(reason): type"
-            lines += [.empty, .text("\(request) the \(words.noun)'s name to confirm.", .warning)]
+            let name =
+                mutation.target.name == words.title || words.noun == "queue"
+                ? "the \(words.noun)'s name" : mutation.target.name
+            lines += [.empty] + DialogLine.wrap("\(request) \(name) to confirm.", .warning, width)
             lines.append(.field("name", typedName, isFocused: focus == .name))
             if refusedPaste { lines.append(.text("Type the name; pasting is disabled.", .warning)) }
         }

@@ -94,6 +94,8 @@ extension BulkDialog: ConsoleDialog {
     package var hints: [KeyHint] {
         [("esc", "cancel"), ("tab", "next"), ("enter", "choose")] + (takesYes ? [("y", "confirm")] : [])
     }
+    private static let maxLinesAboveRequest = 6
+
     package var preparesChange: Bool { true }
 
     func handle(_ key: Key, _ state: inout ConsoleState) -> [Effect] {
@@ -109,10 +111,12 @@ extension BulkDialog: ConsoleDialog {
         let objectLines = objects.flatMap { DialogLine.wrap($0, .dim, width) }
         lines += objectLines
         if let typingReason {
-            // Above the objects, where a long list cannot push it off the screen.
+            // Near the top, where neither long plans nor many objects can push it off the screen.
+            let sentenceLines = lines.count - objectLines.count
+            let place = sentenceLines > Self.maxLinesAboveRequest ? 0 : sentenceLines
             let text = "\(typingReason): type \(mutations.count), the number of queues, to confirm."
             lines.insert(
-                contentsOf: DialogLine.wrap(text, .warning, width, limit: 3), at: lines.count - objectLines.count)
+                contentsOf: DialogLine.wrap(text, .warning, width, limit: 3), at: place)
             lines += [.empty, .field("number", field, isFocused: focus == .field)]
         }
         if alternative != nil {

@@ -62,7 +62,6 @@ package struct BlastRadius: Sendable {
 
     /// Whether the change and its side effects destroy many messages; nil if the broker does not provide the number.
     var losesManyMessages: Bool? {
-        guard !effects.losesUncountedMessages else { return nil }
-        return lostMessages.map { [$0, effects.lostMessages].saturatedSum > Self.typedNameLimit }
+        lostMessages.map { [$0, effects.lostMessages].saturatedSum > Self.typedNameLimit }
     }
 }

@@ -109,6 +109,10 @@ package struct BulkDialog: Sendable {
         case ("y", _) where takesYes: return now - openedAt >= .confirmDelay && canConfirm ? .confirmed : .stays
         case ("n", _) where takesYes: return .cancelled
         case (_, .field): field.handle(key)
+        case (.character(let digit), .cancel)
+        where digit.isNumber && typingReason != nil && now - openedAt >= .confirmDelay:
+            focus = .field
+            field.handle(key)
         default: break
         }
         return .stays

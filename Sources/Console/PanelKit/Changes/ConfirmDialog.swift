@@ -50,7 +50,7 @@ package struct ConfirmDialog: Sendable {
     package private(set) var refusedPaste = false
 
     /// Whether the user has already submitted the change in a form, so that only side effects are worth a question.
-    private let followsForm: Bool
+    package let followsForm: Bool
 
     package init(_ mutation: Mutation, followsForm: Bool = false, at now: Duration, ticket: Ticket) {
         self.followsForm = followsForm

@@ -137,7 +137,7 @@ package struct Mutation: Sendable {
             let effects = try await SideEffects.read(changes, at: endpoint)
             var radius = try await readBlastRadius(endpoint, effects)
             radius.effects = effects
-            if effects.needsOwnConfirmation { radius.needsTypedName = true }
+            if effects.needsOwnConfirmation || effects.losesUncountedMessages { radius.needsTypedName = true }
             return .success(radius)
         } catch {
             return .failure(error)

@@ -57,8 +57,8 @@ extension SideEffectFinder {
         }
     }
 
-    private func allLinks() throws(Part) -> [Forwarder] {
-        if let listed = try topology.forwarders().links { return listed }
+    private mutating func allLinks() throws(Part) -> [Forwarder] {
+        if let listed = try visibleForwarders().links { return listed }
         var derived: [Forwarder] = []
         for vhost in try topology.forwarders().vhostsWithUpstreams {
             for exchange in try topology.exchanges(in: vhost) { derived += try links(of: exchange) }
@@ -89,17 +89,46 @@ extension SideEffectFinder {
         for id in edits.deletedExchanges.sorted() {
             if let exchange = try topology.exchange(id) { try stop(try links(of: exchange)) }
         }
-        for shovel in try topology.forwarders().shovels {
+        for shovel in try visibleForwarders().shovels {
             let source = deleted(shovel.source)
             if let source, source.isLocal {
                 warn(
-                    source.isQueue ? .shovelRedeclares(queue: source.id.name) : .shovelStalls(target: source.title),
+                    shovel.declares(source)
+                        ? .shovelRedeclares(queue: source.id.name) : .shovelStalls(target: source.title),
                     of: shovel.id.name)
             }
             // Two ends with the same name are on different brokers.
             guard let target = deleted(shovel.destination), target.isLocal || source?.isLocal != true else { continue }
             warn(warning(for: shovel, without: target), of: shovel.id.name)
         }
+    }
+
+    /// Finds those whose exchange stays, but loses its last queue.
+    mutating func findForwardersWithoutRoute() throws(Part) {
+        let vhosts = Set(edits.removedBindings.map(\.vhost.exact))
+        guard !vhosts.isEmpty else { return }
+        for forwarder in try visibleForwarders().all {
+            guard let target = forwarder.destination, !target.isQueue, vhosts.contains(target.id.vhost.exact),
+                deleted(target) == nil, try losesLastQueue(target.id, key: target.key)
+            else { continue }
+            let title = "\(target.title), which loses its last queue"
+            if forwarder.kind == .shovel {
+                warn(target.isLocal ? .shovelDrops(target: title) : .shovelMayLoseTarget(title), of: forwarder.id.name)
+            } else {
+                warn(.linkWithoutQueue, of: forwarder.title)
+            }
+        }
+    }
+
+    /// For a question about all forwarders. It notes those that the user cannot see.
+    mutating func visibleForwarders() throws(Part) -> Forwarders {
+        let forwarders = try topology.forwarders()
+        if let gap = forwarders.gap {
+            effects.notChecked.insert("shovels and federation links (\(gap))")
+        } else if forwarders.isFiltered {
+            effects.notChecked.insert("shovels and federation links of vhosts that this user cannot access")
+        }
+        return forwarders
     }
 
     /// The end, if an object with its name and vhost is deleted.
@@ -111,7 +140,10 @@ extension SideEffectFinder {
     private func warning(for shovel: Forwarder, without target: Forwarder.End) -> SideEffects.Warning {
         guard target.isLocal else { return .shovelMayLoseTarget(target.title) }
         guard target.isQueue else { return .shovelStalls(target: target.title) }
-        if shovel.isConnected == false { return .shovelRedeclares(queue: target.id.name) }
+        if shovel.isConnected == false {
+            return shovel.declares(target)
+                ? .shovelRedeclares(queue: target.id.name) : .shovelStalls(target: target.title)
+        }
         switch shovel.destinationProtocol {
         case "local": return .shovelStalls(target: target.title)
         case "amqp10": return .shovelRedeclares(queue: target.id.name)
@@ -123,7 +155,8 @@ extension SideEffectFinder {
         for exchange in try topology.exchanges(in: vhost) { try stop(try links(of: exchange)) }
         for shovel in try topology.forwarders().shovels {
             if shovel.id.vhost === vhost {
-                try stop([shovel])
+                let losesSource = shovel.source?.isLocal == true && shovel.source?.id.vhost === vhost
+                if !losesSource { try stop([shovel]) }
             } else if [shovel.source, shovel.destination].contains(where: {
                 $0?.isLocal == true && $0?.id.vhost === vhost
             }) {

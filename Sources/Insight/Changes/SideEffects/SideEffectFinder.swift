@@ -44,6 +44,7 @@ struct SideEffectFinder {
         try deliverBatches()
         try findOrphans()
         try findForwardersOfDeletedObjects()
+        try findForwardersWithoutRoute()
     }
 
     mutating func apply(_ change: Change) throws(Part) {
@@ -51,7 +52,7 @@ struct SideEffectFinder {
         case .declareQueue(let id, let settings): try declare(id, settings)
         case .deleteQueue(let id): try delete(queues: [id])
         case .convertQueue(let id): converted.append(id)
-        case .declareExchange(let id, let settings): try declare(id, settings)
+        case .declareExchange(let id, let settings): declare(id, settings)
         case .deleteExchange(let id): try remove(try delete(exchange: id))
         case .bind(let binding): edits.newBindings.append(binding)
         case .unbind(let binding): try unbind(binding)
@@ -89,8 +90,7 @@ struct SideEffectFinder {
         edits.newQueues[id] = QueueInfo(id, settings)
     }
 
-    private mutating func declare(_ id: ObjectID, _ settings: ExchangeSettings) throws(Part) {
-        guard try topology.exchange(id) == nil else { return }
+    private mutating func declare(_ id: ObjectID, _ settings: ExchangeSettings) {
         var exchange = ExchangeInfo(vhost: id.vhost, name: id.name)
         exchange.type = settings.type
         exchange.durable = settings.durable
@@ -105,8 +105,11 @@ struct SideEffectFinder {
             edits.newQueues[id] = QueueInfo(id, plan.outcome.settings)
             if let policy = plan.outcome.policy { try apply(.setPolicy(policy)) }
             if plan.readdressesMessages { effects.needsOwnConfirmation = true }
-            for shovel in try topology.forwarders().shovels where shovel.publishes(to: id, isQueue: true) {
-                warn(.shovelFeedsConversion(queue: id.name), of: shovel.id.name)
+            for shovel in try visibleForwarders().shovels {
+                guard let target = shovel.destination, target.isQueue, target.id == id else { continue }
+                warn(
+                    target.isLocal ? .shovelFeedsConversion(queue: id.name) : .shovelMayLoseTarget(target.title),
+                    of: shovel.id.name)
             }
         }
     }
@@ -272,17 +275,20 @@ struct SideEffectFinder {
         let after = PolicyIndex(edits.applied(to: policies, in: vhost), on: broker)
         let mirroring = policies.filter { edits.replaces($0) && $0.definition["ha-mode"] != nil }
         try findLinksWithNewPolicy(in: vhost, before: before, after: after)
+        for exchange in try topology.exchanges(in: vhost) where exchange.policy != nil {
+            // A policy for "all" also matches exchanges, on which most of its keys have no effect.
+            let keys = before.definition(exchange.policy, in: vhost).keys
+            guard keys.contains(where: { $0 == "alternate-exchange" || $0.hasPrefix(Forwarders.upstreamComponent) })
+            else { continue }
+            warnIfReplaced(exchange.policy, by: after.matching(exchange.id, .exchange)?.name, on: exchange.id)
+        }
         var limited: [(QueueID, QueueRules)] = []
         // The plan of a conversion describes its queue.
         for queue in try topology.queues(in: vhost) where edits.newQueues[queue.id] == nil {
             let old = before.choice(for: queue)
             let new = after.choice(for: queue)
             guard old.definition != new.definition else { continue }
-            if let replaced = old.policy, replaced != new.policy,
-                edits.policies[.init(id: ObjectID(vhost: vhost, name: replaced), isOperator: false)] == nil
-            {
-                warn(.policyReplaced(replaced), of: queue.name)
-            }
+            warnIfReplaced(old.policy, by: new.policy, on: queue.id)
             if old.definition["ha-mode"] != nil, new.definition["ha-mode"] == nil { warn(.mirrorsEnd, of: queue.name) }
             // A policy with ha-mode does not apply to a quorum queue at all.
             if queue.type == .quorum, mirroring.contains(where: { $0.isOperator || new.policy === $0.name }) {
@@ -305,6 +311,14 @@ struct SideEffectFinder {
         for (id, rules) in limited {
             if let queue = try topology.figures(of: id) { try add(0, to: queue, rules, isExact: true) }
         }
+    }
+
+    /// A policy that the user is changing needs no mention.
+    private mutating func warnIfReplaced(_ old: String?, by new: String?, on object: ObjectID) {
+        guard let old, old != new,
+            edits.policies[.init(id: ObjectID(vhost: object.vhost, name: old), isOperator: false)] == nil
+        else { return }
+        warn(.policyReplaced(old), of: object.name)
     }
 
     private mutating func warnOfExpiry(in queue: QueueInfo, from old: QueueRules, to new: QueueRules) {
@@ -380,13 +394,20 @@ struct SideEffectFinder {
         }
     }
 
+    /// Whether an exchange leads to a queue now, and to none after the changes. A nil key stands for any.
+    func losesLastQueue(_ exchange: ObjectID, key: String?) throws(Part) -> Bool {
+        let batch = Batch(exchange: exchange, key: key, count: 1)
+        guard try targets(of: batch).isEmpty else { return false }
+        return try !SideEffectFinder([], in: topology).targets(of: batch).isEmpty
+    }
+
     /// The queues that a batch may reach, each with whether it certainly does.
     private func targets(of batch: Batch) throws(Part) -> [QueueID: Bool] {
         func id(_ name: String) -> ObjectID { ObjectID(vhost: batch.exchange.vhost, name: name) }
         let route = try Route(from: batch.exchange.name, keys: batch.key.map { [Array($0.utf8)] }) {
             name throws(Part) in
             let added = edits.newBindings.filter { $0.sourceID == id(name) }
-            if let info = edits.newExchanges[id(name)] {
+            if let info = edits.newExchanges[id(name)], try topology.exchange(info.id) == nil {
                 return RoutingExchange(info, alternate: info.alternateExchange, bindings: added)
             }
             guard !edits.deletedExchanges.contains(id(name)), let info = try topology.exchange(id(name)) else {

@@ -16,6 +16,7 @@ struct SideEffectReader {
     var topology = TopologyExcerpt()
 
     mutating func effects(of changes: [Change]) async throws(EndpointError) -> SideEffects {
+        if let vhost = changes.lazy.compactMap(\.auditedVhost).first { await readAhead(in: vhost) }
         let finder = try await answer { topology throws(TopologyExcerpt.Part) in
             try SideEffectFinder(changes, in: topology)
         }
@@ -33,6 +34,14 @@ struct SideEffectReader {
         // The plan of a conversion names the new delivery limit.
         if !finder.conversions.isEmpty { effects.expectedFindings.removeAll { $0.rule == .deliveryLimit } }
         return effects
+    }
+
+    /// Reads the lists that the audit will need in two rounds, instead of one by one.
+    private mutating func readAhead(in vhost: String) async {
+        guard (try? topology.queueCount(in: vhost)) == nil else { return }
+        await topology.readAhead([.queueCount(vhost), .policies(vhost), .forwarders], at: endpoint)
+        guard let count = try? topology.queueCount(in: vhost), count <= Self.maxAuditedQueues else { return }
+        await topology.readAhead([.queues(vhost), .exchanges(vhost), .bindings(.all(vhost: vhost))], at: endpoint)
     }
 
     /// Asks a question again and again, each time with the part of the topology that it has missed.
@@ -154,6 +163,20 @@ struct SideEffectReader {
                     ].insert(queue.name)
                 }
             }
+        }
+    }
+}
+
+extension Change {
+    /// The vhost in which it is certain to change a declaration. This only decides what is read ahead.
+    fileprivate var auditedVhost: String? {
+        switch self {
+        case .declareQueue(let id, _), .deleteQueue(let id), .convertQueue(let id), .deleteExchange(let id),
+            .clearPolicy(let id, _):
+            id.vhost
+        case .bind(let binding), .unbind(let binding): binding.vhost
+        case .setPolicy(let policy): policy.vhost
+        default: nil
         }
     }
 }

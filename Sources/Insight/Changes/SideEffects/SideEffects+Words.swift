@@ -60,7 +60,7 @@ extension SideEffects {
                 links.contains { $0.forwarder.deletesBacklog == true }
                 ? "" : ", unless its resource-cleanup-mode is never"
             sentences.append(
-                "The backlog on the upstream will be deleted (\(messages))\(condition): \(Figures.some(names)). Messages published there before a link is back are lost too."
+                "The backlog on the upstream will be deleted (\(messages))\(condition): \(Figures.some(names)). Nothing is kept for a link while it is stopped."
             )
         }
         if !shovels.isEmpty {
@@ -92,12 +92,13 @@ extension SideEffects.Warning {
             "The shovel \(names) publishes to \(target). It will keep running and drop every message."
         case .shovelStalls(let target): "The shovel \(names) uses \(target), and will stop moving messages."
         case .shovelRedeclares(let queue):
-            "The shovel \(names) will declare \(queue) again, without its present arguments and bindings."
+            "The shovel \(names) will declare \(queue) again, with its own arguments and no bindings."
         case .shovelMayLoseTarget(let target):
             "The shovel \(names) publishes to \(target). If that is this broker, the shovel may drop every message."
         case .shovelFeedsConversion(let queue):
             "The shovel \(names) publishes to \(queue), and may drop messages while that is being replaced."
         case .shovelDrains(let source): "The shovel \(names) starts at once, and removes the messages from \(source)."
+        case .linkWithoutQueue: "The \(names) will lead to no queue, so messages that wait on its upstream are dropped."
         case .inFlightLost(let mode):
             "Messages in flight may be lost, because the ack mode is \(mode): \(names)."
         case .permissionWithdrawn(let user):
@@ -120,9 +121,9 @@ extension SideEffects.Warning {
             "The super stream \(superStream) loses partitions: \(names). Its keys may go to other partitions, out of order."
         case .deadLettersLost: "These queues lose their dead-letter exchange, so dead letters are dropped: \(names)."
         case .alternateLost: "Exchanges lose their alternate exchange, and drop unroutable messages: \(names)."
-        case .messagesExpire(let time): "Messages expire after \(Figures.age(.milliseconds(time))) in \(names)."
+        case .messagesExpire(let time): "Messages expire after \(time.asDuration) in \(names)."
         case .queueExpires(let time):
-            "Queues are deleted with their messages after \(Figures.age(.milliseconds(time))) without use: \(names)."
+            "Queues are deleted with their messages after \(time.asDuration) without use: \(names)."
         case .retention: "Streams discard their oldest segments to meet the new retention: \(names)."
         case .mirrorsEnd: "These queues lose their mirrors, so their messages are then on one node only: \(names)."
         case .appliesToQuorumQueues:

@@ -24,6 +24,7 @@ package struct SideEffects: Hashable, Sendable {
         case shovelMayLoseTarget(String)
         case shovelFeedsConversion(queue: String)
         case shovelDrains(source: String)
+        case linkWithoutQueue
         case inFlightLost(ackMode: String)
         case permissionWithdrawn(user: String)
         case unroutableTaken

@@ -11,6 +11,7 @@ struct TopologyEdits {
 
     /// New queues, and those that replace a converted one.
     var newQueues: [QueueID: QueueInfo] = [:]
+    /// These count only if no exchange has their name yet.
     var newExchanges: [ObjectID: ExchangeInfo] = [:]
     var newBindings: [BindingInfo] = []
     var deletedQueues: Set<QueueID> = []
@@ -21,10 +22,11 @@ struct TopologyEdits {
     /// Those of shovels and federation. One that is cleared has the value null.
     var parameters: [ParameterInfo] = []
 
-    /// The vhosts in which something differs.
+    /// The vhosts in which messages may take other paths. A new exchange by itself changes none.
     var vhosts: [String] {
         let objects: [[ObjectID]] = [
-            Array(newQueues.keys), Array(newExchanges.keys), newBindings.map(\.sourceID), Array(deletedQueues),
+            Array(newQueues.keys), newExchanges.values.filter { $0.alternateExchange != nil }.map(\.id),
+            newBindings.map(\.sourceID), Array(deletedQueues),
             Array(deletedExchanges),
             removedBindings.map(\.sourceID), policies.keys.map(\.id),
         ]
@@ -47,7 +49,8 @@ struct TopologyEdits {
         new.queues.removeAll { deletedQueues.contains($0.id) || newQueues[$0.id] != nil }
         new.queues += newQueues.values.filter { $0.vhost === vhost }
         new.exchanges.removeAll { deletedExchanges.contains($0.id) }
-        new.exchanges += newExchanges.values.filter { $0.vhost === vhost }
+        let existing = Set(new.exchanges.map(\.id))
+        new.exchanges += newExchanges.values.filter { $0.vhost === vhost && !existing.contains($0.id) }
         new.bindings.removeAll(where: removedBindings.contains)
         new.bindings += newBindings.filter { $0.vhost === vhost }
         for parameter in parameters { new.forwarders.apply(parameter) }

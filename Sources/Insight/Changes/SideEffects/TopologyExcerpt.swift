@@ -59,6 +59,8 @@ struct TopologyExcerpt: Sendable {
     private var allForwarders: Forwarders?
     private var capabilities: EndpointCapabilities?
     private var plans: [[QueueID]: [Conversion]] = [:]
+    /// The parts that could not be read ahead. They are not requested a second time.
+    private var failures: [Part: EndpointError] = [:]
     /// The parts that count as empty because the user may not read them, each with the reason.
     private(set) var unreadable: Set<String> = []
 
@@ -190,6 +192,7 @@ struct TopologyExcerpt: Sendable {
     /// Requests a missing part, or a larger one that contains it.
     mutating func read(_ part: Part, at endpoint: any Inspecting) async throws(EndpointError) {
         do throws(EndpointError) {
+            if let failure = failures[part] { throw failure }
             try await request(part, at: endpoint)
         } catch {
             switch (error, part) {
@@ -201,6 +204,33 @@ struct TopologyExcerpt: Sendable {
                 unreadable.insert("\(name) (this user may not read them)")
             default: throw error
             }
+        }
+    }
+
+    /// Requests some lists side by side, which saves their round trips on a slow link.
+    mutating func readAhead(_ parts: [Part], at endpoint: any Inspecting) async {
+        let start = self
+        let copies = await withTaskGroup(of: TopologyExcerpt.self) { group in
+            for part in parts {
+                group.addTask {
+                    var copy = start
+                    do throws(EndpointError) { try await copy.request(part, at: endpoint) } catch {
+                        copy.failures[part] = error
+                    }
+                    return copy
+                }
+            }
+            return await group.reduce(into: []) { $0.append($1) }
+        }
+        for copy in copies {
+            allForwarders = allForwarders ?? copy.allForwarders
+            queueCounts.merge(copy.queueCounts) { $1 }
+            queuesByVhost.merge(copy.queuesByVhost) { $1 }
+            exchangesByVhost.merge(copy.exchangesByVhost) { $1 }
+            policiesByVhost.merge(copy.policiesByVhost) { $1 }
+            bindingsByScope.merge(copy.bindingsByScope) { $1 }
+            boundVhosts.formUnion(copy.boundVhosts)
+            failures.merge(copy.failures) { $1 }
         }
     }
 
@@ -239,9 +269,6 @@ struct TopologyExcerpt: Sendable {
         case .vhosts: allVhosts = try await endpoint.vhosts()
         case .forwarders:
             allForwarders = try await Forwarders.read(at: endpoint)
-            if let gap = allForwarders?.gap {
-                unreadable.insert("shovels and federation links (\(gap))")
-            }
         case .connection(let name) where connectionsByName.isEmpty:
             connectionsByName[name] = try await endpoint.connections(ListRequest(nameFilter: name)).items
         case .connection, .connections: allConnections = try await endpoint.everyConnection(vhost: nil)

@@ -316,7 +316,8 @@ package struct ConversionPlan: Sendable {
                 ? "It will have the broker's default settings." : "Its settings will be: \(listed(settings)).",
             policySentence,
             lost.isEmpty ? nil : "These policy keys do not exist for quorum queues: \(lost.joined(separator: ", ")).",
-            "The messages pass through a temporary queue, \(names.temporary.name). Each comes back through its own exchange, "
+            "The messages pass through a temporary queue, \(names.temporary.name).",
+            "Each message comes back through its own exchange, "
                 + "if that leads to this queue alone, so bind no other queue to it meanwhile. A CC header becomes CC-moved, and its keys still route dead letters.",
             // The clients of such messages have been stopped, and most of the messages do not show their protocol.
             broker.product == .rabbitMQ

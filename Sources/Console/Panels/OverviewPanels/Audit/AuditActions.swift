@@ -52,7 +52,7 @@ extension Mutation {
             logged: ["rule": .string(rule), "changes": .array(changes.map { .string($0.sentence) })],
             readBlastRadius: { endpoint, _ throws(EndpointError) in
                 try await check(endpoint)
-                return BlastRadius { _ in changes.map(\.sentence) }
+                return BlastRadius { _ in [changes.map(\.sentence).joined(separator: " ")] }
             },
             perform: { context throws(EndpointError) in
                 try await check(context.endpoint)

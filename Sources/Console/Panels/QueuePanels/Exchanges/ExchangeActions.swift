@@ -78,7 +78,11 @@ extension Mutation {
             target: id, changes: [.deleteExchange(id)],
             readBlastRadius: { endpoint, effects throws(EndpointError) in
                 let page = try await endpoint.exchanges(ListRequest(nameFilter: id.name, vhost: id.vhost))
-                return .deleting(exchange: page.items.first { $0.id == id }, effects: effects)
+                let exchange = page.items.first { $0.id == id }
+                if exchange == nil, page.items.count >= page.filteredCount {
+                    throw .notFound("exchange '\(id.name)' in vhost '\(id.vhost)'")
+                }
+                return .deleting(exchange: exchange, effects: effects)
             },
             perform: { context throws(EndpointError) in
                 try await context.endpoint.deleteExchange(vhost: id.vhost, name: id.name, ifUnused: false)

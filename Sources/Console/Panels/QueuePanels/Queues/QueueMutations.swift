@@ -10,7 +10,9 @@ extension Mutation {
                 "arguments": .object(settings.arguments),
             ],
             request: settings,
-            readBlastRadius: { _, _ in BlastRadius { _ in ["Declares the queue \(id.name)."] } },
+            readBlastRadius: { _, effects in
+                BlastRadius { _ in ["Declares the queue \(id.name)."] + effects.planDetails }
+            },
             perform: { context throws(EndpointError) in
                 try await context.endpoint.declareQueue(vhost: id.vhost, name: id.name, settings: settings)
                 return .accepted
@@ -131,7 +133,7 @@ extension Undo {
             target: queue.id, hint: "declares it again",
             question: "Declare \(TextWidth.cutMiddle(queue.name, 40)) again?", button: "Declare",
             sentences: [
-                "With the same settings\(others) and \(bindings.count.counting("binding")).",
+                "Restores the queue\(others) and \(bindings.count.counting("binding")).",
                 "Its messages are gone, and its consumers must subscribe again.",
             ], steps: [.restoreQueue(queue.id, settings)] + declarations + bindings.map(Mutation.bind),
             refusal: queue.exclusive == true
