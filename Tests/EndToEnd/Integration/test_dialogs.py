@@ -5,6 +5,7 @@ import dataclasses
 import json
 import re
 import time
+import urllib.parse
 
 import pytest
 
@@ -130,6 +131,12 @@ def topic_permission(shop):
     shop.place.api("PUT", "topic-permissions", f"/{shop.user}", {"exchange": "shop", "write": "^order", "read": ".*"})
 
 
+def close_publisher(shop):
+    for connection in shop.place.api("GET", "vhosts", "/connections"):
+        if connection["client_properties"].get("connection_name") == "publisher":
+            shop.place.broker.api("DELETE", f"connections/{urllib.parse.quote(connection['name'], safe='')}")
+
+
 def bind_dead(shop):
     shop.place.bind("dead", "shop", "refund.*")
 
@@ -147,6 +154,7 @@ BACKLOG_DELETED = Says(r"backlog on the upstream will be deleted \(100 messages 
 DROPS_15 = Says("drops 15 messages from the head of dead")
 TAKE_ALL = [*browse(10), "X", Says("Remove all 20"), "dead", "\r", Shows("exist only")]
 PERMISSION = [*select("users", "app-{name}"), "p", Shows("CWR")]
+RECONNECT = [Shows("accepted"), close_publisher]
 CASES = {
     "declare a queue": Case("declare", [*select("queues", "work"), "c", "new", Says("Declare a queue"), *SUBMIT]),
     "declare a dead-letter queue under a TTL": Case(
@@ -195,9 +203,9 @@ CASES = {
     "close a worker": Case("close-connection", [*select("connections", "worker"), "x", Says("are requeued"), "y"]),
     "close a worker with automatic acks": Case("close-connection", [*select("connections", "worker"), "x", Says("lost, not requeued"), "y"],
                                                lambda shop: setattr(shop, "auto_ack", True), loses=True),
-    "narrow a permission": Case("set-permission", [*PERMISSION, "e", "\t", CLEAR, "^amq", *SUBMIT, Says("when they publish to shop"), "y"], cuts_off=True),
-    "clear a permission": Case("clear-permission", [*PERMISSION, CTRL_D, Says("will close their channels"), "y"], cuts_off=True),
-    "set a topic permission": Case("set-topic-permission", [*PERMISSION, "t", "shop\t^refund", *SUBMIT, Says("will close their channels"), "y"], cuts_off=True),
+    "narrow a permission": Case("set-permission", [*PERMISSION, "e", "\t", CLEAR, "^amq", *SUBMIT, Says("no longer publish to shop"), "y", *RECONNECT], cuts_off=True),
+    "clear a permission": Case("clear-permission", [*PERMISSION, CTRL_D, Says("may no longer publish"), "y", *RECONNECT], cuts_off=True),
+    "set a topic permission": Case("set-topic-permission", [*PERMISSION, "t", "shop\t^refund", *SUBMIT, Says("may no longer publish"), "y", *RECONNECT], cuts_off=True),
     "clear a topic permission": Case("clear-topic-permission", [*PERMISSION, "x", Says("widens access"), "y"], topic_permission),
     "add a user": Case("add-user", [*select("users", "app-{name}"), "c", "{name}-new\tx\tx", Says("Add a user"), *SUBMIT]),
     "add a watcher": Case("add-watcher", [*select("users", "app-{name}"), "W", "{name}-new\tx\tx", Says("monitoring tag"), *SUBMIT]),
@@ -299,10 +307,11 @@ def test_a_dialog_says_what_happens_to_the_messages(name, release, rabbitmq, new
             # Without a count, a dialog asks for the name instead of "y".
             eventually(lambda: all("messages" in queue for queue in shop.place.api("GET", "queues")), "the statistics")
             said = act(case, shop)
-            # The clients go on for a while, so that a late effect shows. RabbitMQ caches a channel's permissions for a minute.
+            # The clients go on for a while, so that a late effect shows.
             time.sleep(3)
             if case.cuts_off:
-                eventually(lambda: publisher.errors or publisher.returned, "a refusal")
+                # One error may be only the end of a connection.
+                eventually(lambda: len(publisher.errors) > 1 or publisher.returned, "a refusal")
     in_queues, in_files = shop.remaining()
     found = collections.Counter(body.rstrip("!") for body in in_queues + [body.decode() for body in worker.processed])
     lost = (shop.sent | {body.decode() for body in publisher.confirmed}) - set(found) - in_files

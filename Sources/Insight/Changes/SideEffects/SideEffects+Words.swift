@@ -102,7 +102,7 @@ extension SideEffects.Warning {
         case .inFlightLost(let mode):
             "Messages in flight may be lost, because the ack mode is \(mode): \(names)."
         case .permissionWithdrawn(let user):
-            "\(user) has open connections. The broker will close their channels when they publish to \(names)."
+            "\(user) has open connections, and may no longer publish to \(names). A busy channel may not notice that until its client reconnects."
         case .unroutableTaken:
             "Mandatory publishers to \(names) do not get unroutable messages back, and assume that they were delivered. Dead letters that a quorum queue is holding for lack of a route are lost."
         case .deadLettersLimited(let policy, let settings):
