@@ -432,7 +432,10 @@ final class MoveRun: @unchecked Sendable {
     }
 
     /// Reads the queue only while the new place keeps up.
-    private func steer() { source.steer(isReading: !isTaking || target.isWritable && readsOn) }
+    private func steer() {
+        let keepsUp = target.isWritable && readsOn
+        source.steer(isReading: !isTaking || keepsUp)
+    }
 
     private func stopTaking() {
         isTaking = false

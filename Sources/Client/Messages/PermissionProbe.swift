@@ -7,9 +7,9 @@ package import WarrenMessagesModel
 
 /// Asks a broker what the user of a connection may publish.
 ///
-/// Only an administrator can read permissions, and nobody can read those from LDAP or OAuth. But a broker checks them when a
-/// message arrives, and queues a transaction's messages only at its commit (AMQP 0-9-1 §2.2.9). So the probe publishes empty
-/// messages in a transaction that it never commits. A refusal closes only the probe's own channel.
+/// The management API shows permissions only to administrators, and omits those from LDAP or OAuth. However, a broker checks
+/// permissions as soon as a message arrives, and queues a transaction's messages only at its commit (AMQP 0-9-1 §2.2.9).
+/// So the probe publishes empty messages in a transaction and rolls it back. A refusal closes only the probe's own channel.
 actor PermissionProbe {
     /// Each refusal costs a channel and a line in the broker's log. After this many, a refused key stands for its exchange.
     private static let maxRefusals = 100

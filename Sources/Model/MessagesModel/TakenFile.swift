@@ -55,7 +55,7 @@ package struct TakenFile: Sendable {
 }
 
 extension IndexSet {
-    /// Reads ``lineRanges``, and leaves out whatever is not a range.
+    /// Parses the format of ``lineRanges``. Invalid lines are ignored.
     init(lineRanges text: String) {
         self.init()
         for range in text.split(separator: "\n").map({ $0.split(separator: "-").compactMap { UInt32($0) } })

@@ -86,7 +86,7 @@ package struct Forwarder: Hashable, Sendable {
 
     /// Whether the messages that wait for it are deleted when it stops in good order; nil if that is not known.
     ///
-    /// Whatever reads from an exchange collects the messages in a queue of its own. A shovel's queue is exclusive, and a link
+    /// A forwarder that reads from an exchange uses a queue of its own. A shovel's queue is exclusive, and a link
     /// deletes its queue unless the upstream says otherwise (RabbitMQ, "Federation Reference": `resource-cleanup-mode`).
     package var deletesBacklog: Bool? {
         switch kind {

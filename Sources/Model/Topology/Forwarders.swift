@@ -90,7 +90,7 @@ package struct Forwarders: Sendable {
         shovels += Forwarders(parameters: stored).shovels
     }
 
-    /// The same without the listed links, so that the links follow from whatever the policies are.
+    /// A copy that derives its links from policies, so that it reflects a policy that has not been set yet.
     package var withDerivedLinks: Forwarders {
         var copy = self
         copy.links = nil

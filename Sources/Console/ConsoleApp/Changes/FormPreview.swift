@@ -32,7 +32,8 @@ extension ConsoleState {
     func hasPreviewed(_ mutation: Mutation) -> Bool {
         guard formPreview?.mutation == mutation, case .known(let radius)? = formPreview?.lookup else { return false }
         let age = now - radius.readAt
-        return !radius.needsTypedName && age <= BlastRadius.maxAge && (radius.isHarmless || age >= .confirmDelay)
+        guard !radius.needsTypedName, age <= BlastRadius.maxAge else { return false }
+        return radius.isHarmless || age >= .confirmDelay
     }
 
     /// The lines above the fields of a form.

@@ -134,7 +134,8 @@ extension SideEffectFinder {
     /// The end, if an object with its name and vhost is deleted.
     private func deleted(_ end: Forwarder.End?) -> Forwarder.End? {
         guard let end else { return nil }
-        return (end.isQueue ? edits.deletedQueues : edits.deletedExchanges).contains(end.id) ? end : nil
+        let deleted = end.isQueue ? edits.deletedQueues : edits.deletedExchanges
+        return deleted.contains(end.id) ? end : nil
     }
 
     private func warning(for shovel: Forwarder, without target: Forwarder.End) -> SideEffects.Warning {
