@@ -4,6 +4,7 @@ import WarrenBasics
 import WarrenChanges
 import WarrenConfig
 import WarrenDiagnosis
+import WarrenManagementClient
 import WarrenManagementModel
 import WarrenMonitor
 import WarrenRemote
@@ -29,7 +30,8 @@ struct CheckCommand: AsyncParsableCommand {
 
             Exit codes: 1 if a problem reaches the --fail-on level; otherwise 69 or 77 if the queues, the nodes \
             or their \
-            alarms could not be read (unreachable, not permitted); otherwise 0.
+            alarms could not be read (unreachable, not permitted), and 69 if --timeout has run out; \
+            otherwise 0.
             """)
 
     private static let seconds = 0...3_600
@@ -39,6 +41,8 @@ struct CheckCommand: AsyncParsableCommand {
 
     @Option(name: .customLong("for"), help: ArgumentHelp("How long to observe the broker.", valueName: "seconds"))
     var time = 16
+    @Option(help: ArgumentHelp("How much longer to wait for a slow broker.", valueName: "seconds"))
+    var timeout = 60
 
     @Option(help: ArgumentHelp("Exit with 1 on problems of this level or higher.", valueName: "level"))
     var failOn = Level.warning
@@ -52,34 +56,51 @@ struct CheckCommand: AsyncParsableCommand {
     var readings: String?
 
     func validate() throws {
-        guard Self.seconds.contains(time) else {
-            throw ValidationError("--for: use 0 to \(Self.seconds.upperBound) seconds")
+        for (option, value) in [("--for", time), ("--timeout", timeout)] where !Self.seconds.contains(value) {
+            throw ValidationError("\(option): use 0 to \(Self.seconds.upperBound) seconds")
         }
     }
 
     func run() async throws {
-        let file = try readings.map { try FileHandle(forWritingTo: URL(filePath: $0)) }
-        let check = try await remote.orLocalBroker(adding: addresses).withTarget { target in
-            let log = ActionLog.standard(environment: ProcessInfo.processInfo.environment)
-            let mutes = try PreferencesFile(beside: log).load().mutes?[target.name]
-            var options = DiagnosisOptions()
-            options.patience = target.context?.patience ?? options.patience
-            if let file { options.observer = { Self.write($0, to: file) } }
-            do {
-                return try await Check.observe(
-                    target.endpoints, vhost: target.vhost, options: options, for: .seconds(time)
-                ) { Muting(mutes, lossyQueues: target.context?.lossyQueues ?? [], $0) }
-            } catch EndpointError.notFound(let what) {
-                throw Failure("--vhost: there is no \(what)", .usage)
+        var endpoint: String?
+        let check: Check
+        do {
+            check = try await remote.orLocalBroker(adding: addresses).withTarget { target in
+                endpoint = target.endpoints.first?.address
+                return try await observe(target)
             }
+        } catch {
+            if format == .json { print(try Check.document(endpoint: endpoint, error: "\(error)").printableJSON()) }
+            throw error
         }
         print(format == .text ? check.lines.map(\.visible).joined(separator: "\n") : try check.document.printableJSON())
-        if check.verdict.alarms.contains(where: {
-            $0.problem.kind != .brokerUnreachable && (failOn == .warning || $0.severity == .critical)
-        }) {
+        let alarms = check.verdict.alarms.filter { $0.problem.kind != .brokerUnreachable }
+        if alarms.contains(where: { failOn == .warning || $0.severity == .critical }) {
+            if let delay = check.delay { throw Failure(delay, .no) }
             throw ExitCode(ExitStatus.no.rawValue)
         }
         if let error = check.failure { throw error.failure }
+        if let delay = check.delay { throw Failure(delay, .unavailable) }
+    }
+
+    private func observe(_ target: RemoteTarget) async throws -> Check {
+        let file = try readings.map { try FileHandle(forWritingTo: URL(filePath: $0)) }
+        let progress = ProgressLine()
+        defer { progress.end() }
+        let log = ActionLog.standard(environment: ProcessInfo.processInfo.environment)
+        let mutes = try PreferencesFile(beside: log).load().mutes?[target.name]
+        var options = DiagnosisOptions()
+        options.patience = target.context?.patience ?? options.patience
+        if let file { options.observer = { Self.write($0, to: file) } }
+        do {
+            return try await Check.observe(
+                target.endpoints, vhost: target.vhost, options: options, for: .seconds(time),
+                timeout: .seconds(timeout),
+                progress: { if progress.redraws { progress.show($0) } },
+                muting: { Muting(mutes, lossyQueues: target.context?.lossyQueues ?? [], $0) })
+        } catch EndpointError.notFound(let what) {
+            throw Failure("--vhost: there is no \(what)", .usage)
+        }
     }
 
     private static func write(_ step: DiagnosisStep, to file: FileHandle) {

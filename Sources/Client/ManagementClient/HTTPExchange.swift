@@ -28,7 +28,7 @@ final class HTTPExchange: HTTPClientResponseDelegate, @unchecked Sendable {
     private var reply: Transport.Reply?
     private var bodyBytes = 0
     private var queuedAt = NIODeadline.now()
-    private var isSent = false
+    private var sentAt: ContinuousClock.Instant?
     private var isOver = false
     private var isRepeated = false
 
@@ -52,7 +52,7 @@ final class HTTPExchange: HTTPClientResponseDelegate, @unchecked Sendable {
 
     private func send() {
         guard !isOver else { return }
-        isSent = false
+        sentAt = nil
         queuedAt = .now()
         let task = client.execute(request: request, delegate: self)
         self.task = task
@@ -66,7 +66,8 @@ final class HTTPExchange: HTTPClientResponseDelegate, @unchecked Sendable {
     }
 
     private func finish() {
-        guard let reply else { return result.fail(HTTPClientError.remoteConnectionClosed) }
+        guard var reply else { return result.fail(HTTPClientError.remoteConnectionClosed) }
+        reply.time = sentAt?.duration(to: .now) ?? .zero
         result.succeed(reply)
     }
 
@@ -90,7 +91,7 @@ final class HTTPExchange: HTTPClientResponseDelegate, @unchecked Sendable {
             reply?.body = ByteBuffer()
             return finish()
         }
-        result.fail(isSent ? error : NotSent(cause: error))
+        result.fail(sentAt != nil ? error : NotSent(cause: error))
     }
 
     /// Whether an error means that the peer has closed the connection.
@@ -109,7 +110,7 @@ final class HTTPExchange: HTTPClientResponseDelegate, @unchecked Sendable {
 
     private var isSuccess: Bool { reply.map { $0.status < 300 } ?? false }
 
-    func didSendRequestHead(task: HTTPClient.Task<Void>, _ head: HTTPRequestHead) { isSent = true }
+    func didSendRequestHead(task: HTTPClient.Task<Void>, _ head: HTTPRequestHead) { sentAt = .now }
 
     func didReceiveHead(task: HTTPClient.Task<Void>, _ head: HTTPResponseHead) -> EventLoopFuture<Void> {
         reply = Transport.Reply(

@@ -150,6 +150,20 @@ enum RemoteList<Item: Decodable & Sendable>: Decodable {
     case page(Page<Item>)
     case whole([Item])
 
+    var items: [Item] {
+        switch self {
+        case .page(let page): page.items
+        case .whole(let items): items
+        }
+    }
+
+    func replacingItems<Other>(by others: [Other]) -> RemoteList<Other> {
+        guard case .page(let page) = self else { return .whole(others) }
+        var other = page.replacingItems(by: others)
+        other.pageCount = page.pageCount
+        return .page(other)
+    }
+
     init(from decoder: any Decoder) throws {
         if (try? decoder.unkeyedContainer()) != nil {
             self = .whole(try [Item](from: decoder))

@@ -36,17 +36,24 @@ extension RemoteEndpoint: QueueCounting {
         case .failure(let failure):
             guard capabilities.product == .rabbitMQ else { return nil }
             let began = ContinuousClock.now
-            let entries = try await listCounts(vhost: vhost)
-            return QueueCounts(entries: entries, source: .management(reason: failure.reason), replyTime: .now - began)
+            do throws(EndpointError) {
+                let entries = try await listCounts(vhost: vhost)
+                return QueueCounts(
+                    entries: entries, source: .management(reason: failure.reason), replyTime: .now - began)
+            } catch .server(status: 500, _) {
+                // The statistics fail. Pages can do without them.
+                return nil
+            }
         }
     }
 
     private func listCounts(vhost: String?) async throws(EndpointError) -> [QueueCounts.Entry] {
         let columns = "vhost,name,type,node,messages,messages_ready,messages_unacknowledged,consumers"
-        let rows: [CountedRow] = try await get(
+        let entries = try await getList(
             QueuePageRequest(vhost: vhost).scope + "?columns=" + columns, Self.scope(vhost) ?? "the list of queues",
-            tag: "management")
-        return rows.prefix(QueueCounts.maxSize).map(\.entry)
+            tag: "management", convert: { (row: CountedRow) in row.entry }
+        ).items
+        return Array(entries.prefix(QueueCounts.maxSize))
     }
 
     /// Adds the queues of the missing nodes, so that a closed port or a crash hides no queue.

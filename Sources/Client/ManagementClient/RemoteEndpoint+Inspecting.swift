@@ -22,7 +22,7 @@ extension RemoteEndpoint {
             case .all(let vhost?): ("/api/bindings/\(vhost.percentEncoded)", "vhost '\(vhost)'")
             case .all(nil): ("/api/bindings", "every vhost")
             }
-        return try await get(path, "the bindings of \(owner)", tag: "management")
+        return try await getList(path, "the bindings of \(owner)", tag: "management").items
     }
 
     /// One page of the client connections. Without the tag "monitoring", LavinMQ and RabbitMQ list only the user's own.
@@ -53,8 +53,9 @@ extension RemoteEndpoint {
     /// The consumers of a vhost, or of all that the user may see.
     package func consumers(vhost: String?) async throws(EndpointError) -> [ConsumerInfo] {
         let scope = vhost.map { "/" + $0.percentEncoded } ?? ""
-        let consumers: [ConsumerInfo] = try await get(
-            "/api/consumers\(scope)", "the list of consumers", tag: "management")
+        let consumers: [ConsumerInfo] = try await getList(
+            "/api/consumers\(scope)", "the list of consumers", tag: "management"
+        ).items
         return await naming(try await withOneActive(consumers))
     }
 
@@ -130,7 +131,7 @@ extension RemoteEndpoint {
                 ? "\(path)/\(vhost.percentEncoded)"
                 : "/api/vhosts/\(vhost.percentEncoded)\(path.dropFirst("/api".count))"
         }
-        let list: RemoteList<Item> = try await get(
+        let list: RemoteList<Item> = try await getList(
             scoped + request.query, Self.scope(request.vhost) ?? what, tag: tag)
         switch list {
         case .page(let page): return page

@@ -10,12 +10,37 @@ extension RemoteEndpoint {
     /// its leader (seen on 3.10.8, 4.0.5 and 4.3.6). The page is then unsorted (``Page/isUnsorted``).
     package func queues(_ request: QueuePageRequest) async throws(EndpointError) -> Page<QueueInfo> {
         let capabilities = try await capabilities()
-        guard request.withStatistics, areStatisticsOff else { return try await queues(request, capabilities) }
-        var totals = request
-        totals.withStatistics = false
-        var page = try await queues(totals, capabilities)
-        try await addSettings(to: &page, of: request)
-        return page
+        guard request.withStatistics, capabilities.listsWithoutStatistics else {
+            return try await queues(request, capabilities)
+        }
+        return try await reading(.queues) { withStatistics throws(EndpointError) in
+            if withStatistics, !areStatisticsOff { return try await queues(request, capabilities) }
+            var totals = request
+            totals.withStatistics = false
+            var page = try await queues(totals, capabilities)
+            try await addSettings(to: &page, of: request)
+            return page
+        }
+    }
+
+    /// One reply, with only the columns that an outline needs.
+    package func queueOutlines() async throws(EndpointError) -> [QueueOutline] {
+        try await getList(
+            "/api/queues?disable_stats=true&columns=" + QueueOutline.columns, "the list of queues", tag: "management",
+            lifetime: ReplyCache.longLifetime
+        ).items
+    }
+
+    /// A Warren sends them in one reply, with only the columns that are needed.
+    package func queueCounts() async throws(EndpointError) -> [QueueCounts.Entry] {
+        guard try await capabilities().product == .warren else { return try await queueCountsByPage() }
+        let counters = ["deliver_get", "ack", "deliver_no_ack", "get_no_ack"].map { ",message_stats.\($0)" }
+        let columns = "vhost,name,type,messages,messages_ready,messages_unacknowledged,consumers" + counters.joined()
+        return try await getList(
+            "/api/queues?columns=" + columns, "the list of queues", tag: "management",
+            lifetime: ReplyCache.longLifetime,
+            convert: { (row: CountedQueue) in row.entry }
+        ).items
     }
 
     private func queues(
@@ -71,7 +96,7 @@ extension RemoteEndpoint {
     }
 
     private func page(_ request: QueuePageRequest) async throws(EndpointError) -> Page<QueueInfo> {
-        let list: RemoteList<QueueInfo> = try await get(request.path, Self.listTitle(request), tag: "management")
+        let list: RemoteList<QueueInfo> = try await getList(request.path, Self.listTitle(request), tag: "management")
         var page: Page<QueueInfo>
         switch list {
         case .page(let listed): page = listed
@@ -80,4 +105,11 @@ extension RemoteEndpoint {
         for place in page.items.indices where page.items[place].node == nil { addNode(to: &page.items[place]) }
         return page
     }
+}
+
+/// Keeps only the counts of each queue while a long list is decoded.
+private struct CountedQueue: Decodable {
+    let entry: QueueCounts.Entry
+
+    init(from decoder: any Decoder) throws { entry = QueueCounts.Entry(try QueueInfo(from: decoder)) }
 }

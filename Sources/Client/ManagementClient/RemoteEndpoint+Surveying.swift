@@ -1,6 +1,9 @@
 package import WarrenManagementModel
 
 extension RemoteEndpoint: Surveying {
+    /// Keeps a request line below 4,096 bytes, which some proxies do not exceed.
+    private static let maxFilterLength = 3_500
+
     private static func query(_ series: String...) -> String {
         "?" + series.map { "\($0)_age=\(KeptCounters.span)&\($0)_incr=\(KeptCounters.step)" }.joined(separator: "&")
     }
@@ -12,6 +15,34 @@ extension RemoteEndpoint: Surveying {
         var queue = answer.queue
         if let consumers = queue.consumerDetails { queue.consumerDetails = await naming(consumers) }
         return (queue, answer.samples.counters)
+    }
+
+    /// `GET /api/queues` with the same parameters, filtered by a regular expression of the names.
+    package func queuesWithPast(_ ids: [QueueID]) async throws(EndpointError) -> [(
+        queue: QueueInfo, past: KeptCounters
+    )] {
+        var room = Self.maxFilterLength
+        let names = Set(ids.map(\.name)).sorted().map { Self.pattern(matching: $0) }.prefix { name in
+            room -= "\(name)|".percentEncoded.utf8.count
+            return room >= 0
+        }
+        let filter = "^(\(names.joined(separator: "|")))$".percentEncoded
+        // The filter also matches queues of the same names in other vhosts, of which there may be hundreds.
+        let pageSize = min(2 * ids.count, EndpointCapabilities.largestPage)
+        let paging = "&page=1&page_size=\(pageSize)&use_regex=true&name=\(filter)"
+        let page: Page<QueueWithSamples> = try await get(
+            "/api/queues" + Self.query("lengths", "msg_rates") + paging, "the history of the queues", tag: "management")
+        return page.items.filter { ids.contains($0.queue.id) }.map { ($0.queue, $0.samples.counters) }
+    }
+
+    /// A regular expression that matches a name, and possibly others: any byte but a letter or a digit is a wildcard.
+    private static func pattern(matching name: String) -> String {
+        String(
+            name.utf8.map { byte in
+                let character = Character(Unicode.Scalar(byte))
+                guard character.isASCII else { return "." }
+                return character.isLetter || character.isNumber ? character : "."
+            })
     }
 
     /// `GET /api/channels/NAME` with `msg_rates_age`.

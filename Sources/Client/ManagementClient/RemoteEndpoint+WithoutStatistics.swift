@@ -10,13 +10,50 @@ extension RemoteEndpoint {
     /// With more users than this, connections are not listed: each user is one request.
     private static let maxUsers = 50
 
+    /// Statistics that have failed are tried again after this time. The broker logs a crash report for each failure.
+    private static let statisticsRetry: Duration = .seconds(20)
+
+    /// A failure is forgotten after this time if the same thing is not read again. It exceeds the longest polling interval.
+    private static let failureLifetime: Duration = .seconds(90)
+
+    /// The answers that RabbitMQ can also give without its statistics database.
+    enum Statistics { case overview, nodes, queues }
+
+    func areFailing(_ statistics: Statistics) -> Bool {
+        guard let failedAt = failedStatistics.withLock({ $0[statistics] }) else { return false }
+        return .now - failedAt < Self.failureLifetime
+    }
+
+    /// Whether queues must be read without statistics, although those are switched on.
+    var areStatisticsFailing: Bool { areFailing(.overview) || areFailing(.queues) }
+
+    static func query(withStatistics: Bool) -> String { withStatistics ? "" : "?disable_stats=true" }
+
+    /// Reads something with its statistics, or without them while the broker answers those with status 500.
+    func reading<Value>(
+        _ statistics: Statistics, _ read: (_ withStatistics: Bool) async throws(EndpointError) -> Value
+    ) async throws(EndpointError) -> Value {
+        if let failedAt = failedStatistics.withLock({ $0[statistics] }), .now - failedAt < Self.statisticsRetry {
+            return try await read(false)
+        }
+        do throws(EndpointError) {
+            let value = try await read(true)
+            failedStatistics.withLock { $0[statistics] = nil }
+            return value
+        } catch .server(status: 500, _) {
+            let value = try await read(false)
+            failedStatistics.withLock { $0[statistics] = .now }
+            return value
+        }
+    }
+
     /// Whether the last overview said so.
     var areStatisticsOff: Bool { recent.withLock { $0.overview?.statisticsDisabled == true } }
 
     /// Adds the counts to a queue that was read by itself.
     func addCounts(to queue: inout QueueInfo, title: String) async throws(EndpointError) {
         let totals: QueueInfo = try await get(
-            Self.path("queues", queue.id) + "?enable_queue_totals=true", title, tag: "management")
+            Self.path("queues", queue.id) + "?disable_stats=true&enable_queue_totals=true", title, tag: "management")
         (queue.messages, queue.messagesReady) = (totals.messages, totals.messagesReady)
         queue.messagesUnacknowledged = totals.messagesUnacknowledged
     }

@@ -13,7 +13,7 @@ package import WarrenProxy
 /// await endpoint.shutdown()
 /// ```
 ///
-/// At most two reads and two changes are in flight; more wait. Redirects are not followed, so credentials reach no
+/// ``RemoteLimits`` bounds the requests in flight; more wait. Redirects are not followed, so credentials reach no
 /// other origin.
 package final class RemoteEndpoint: Inspecting, Administering {
     /// Returns why no request may be sent now, such as a tunnel that is down; nil if there is no such reason.
@@ -28,8 +28,11 @@ package final class RemoteEndpoint: Inspecting, Administering {
     let known = Mutex<EndpointCapabilities?>(nil)
     /// Those of the nodes that ran at the last list.
     private let releases = Mutex<Set<String>?>(nil)
-    /// The last reply of each type, with the hash of its body. Types that are not asked for again are soon dropped.
-    private let decoded = Mutex<[ObjectIdentifier: (hash: Int, value: any Sendable, at: ContinuousClock.Instant)]>([:])
+    private let replies = ReplyCache()
+    /// Whether a proxy decodes `%2F` in paths; nil until a request needs to know.
+    private let decodesSlashes = Mutex<Bool?>(nil)
+    /// When each kind of statistics last failed. An entry is removed once they work again.
+    let failedStatistics = Mutex<[Statistics: ContinuousClock.Instant]>([:])
     let clients = ClientDirectory()
     /// The fields that the broker failed to sort queues by, and when.
     let failedSorts = Mutex<[QueueSortField: ContinuousClock.Instant]>([:])
@@ -110,8 +113,12 @@ package final class RemoteEndpoint: Inspecting, Administering {
 
     /// The broker at a glance.
     package func overview() async throws(EndpointError) -> Overview {
-        var overview: Overview = try await get("/api/overview", "the overview", tag: "management")
+        var overview: Overview = try await reading(.overview) { withStatistics throws(EndpointError) in
+            try await get(
+                "/api/overview" + Self.query(withStatistics: withStatistics), "the overview", tag: "management")
+        }
         recent.withLock { $0.overview = overview }
+        if areFailing(.queues) { overview.statisticsDisabled = true }
         links.learn(overview)
         countReturnsAsDrops(in: &overview.messageStats)
         return overview
@@ -138,8 +145,11 @@ package final class RemoteEndpoint: Inspecting, Administering {
 
     /// - Throws: `forbidden` without the tag monitoring.
     package func nodes() async throws(EndpointError) -> [NodeInfo] {
-        var nodes: [NodeInfo] = try await get("/api/nodes", "the list of nodes", tag: "monitoring")
-        if areStatisticsOff { try await addAlarms(to: &nodes) }
+        var nodes: [NodeInfo] = try await reading(.nodes) { withStatistics throws(EndpointError) in
+            try await get(
+                "/api/nodes" + Self.query(withStatistics: withStatistics), "the list of nodes", tag: "monitoring")
+        }
+        if areStatisticsOff || areFailing(.nodes) { try await addAlarms(to: &nodes) }
         recent.withLock { $0.downNodes = nodes.filter { $0.running == false }.map(\.name) }
         let listed = Set(nodes.compactMap(\.version))
         if !listed.isEmpty, releases.withLock({ exchange(&$0, with: listed) }).map({ $0 != listed }) == true {
@@ -151,9 +161,10 @@ package final class RemoteEndpoint: Inspecting, Administering {
     /// - Throws: `notFound` if the queue does not exist.
     package func queue(vhost: String, name: String) async throws(EndpointError) -> QueueInfo {
         let id = QueueID(vhost: vhost, name: name)
-        var queue: QueueInfo = try await get(Self.path("queues", id), Self.title("queue", id), tag: "management")
+        let path = Self.path("queues", id) + Self.query(withStatistics: !areStatisticsFailing)
+        var queue: QueueInfo = try await get(path, Self.title("queue", id), tag: "management")
         addNode(to: &queue)
-        if areStatisticsOff { try await addCounts(to: &queue, title: Self.title("queue", id)) }
+        if areStatisticsOff || areStatisticsFailing { try await addCounts(to: &queue, title: Self.title("queue", id)) }
         if let consumers = queue.consumerDetails { queue.consumerDetails = await naming(consumers) }
         return queue
     }
@@ -200,19 +211,22 @@ package final class RemoteEndpoint: Inspecting, Administering {
         _ path: String, _ resource: String, tag: String
     ) async throws(EndpointError) -> Value {
         let request = Transport.Request(method: .GET, path: path, resource: resource, tagNeeded: tag)
-        let reply = try await perform(request)
-        // An idle broker repeats its answers, and decoding a long list takes a hundred times as long as hashing it.
-        var hasher = Hasher()
-        reply.body.withUnsafeReadableBytes { hasher.combine(bytes: $0) }
-        let (type, hash) = (ObjectIdentifier(Value.self), hasher.finalize())
-        let known = decoded.withLock { $0[type] }.flatMap { $0.hash == hash ? $0.value as? Value : nil }
-        let value: Value = if let known { known } else { try Transport.decode(reply, what: resource) }
-        let now = ContinuousClock.now
-        decoded.withLock {
-            $0 = $0.filter { now - $0.value.at < .seconds(30) }
-            $0[type] = (hash, value, now)
-        }
-        return value
+        return try Transport.decode(try await perform(request), what: resource)
+    }
+
+    /// Like ``get(_:_:tag:)``, for a list that is polled: only the objects that have changed are decoded.
+    func getList<Sent: Decodable & Sendable, Item>(
+        _ path: String, _ resource: String, tag: String, lifetime: Duration = ReplyCache.lifetime,
+        convert: (Sent) -> Item
+    ) async throws(EndpointError) -> RemoteList<Item> {
+        let request = Transport.Request(method: .GET, path: path, resource: resource, tagNeeded: tag)
+        return try replies.list(in: try await perform(request).body, for: request, lifetime: lifetime, convert: convert)
+    }
+
+    func getList<Item>(
+        _ path: String, _ resource: String, tag: String, lifetime: Duration = ReplyCache.lifetime
+    ) async throws(EndpointError) -> RemoteList<Item> {
+        try await getList(path, resource, tag: tag, lifetime: lifetime) { (item: Item) in item }
     }
 
     func send(_ request: Transport.Request) async throws(EndpointError) {
@@ -220,22 +234,53 @@ package final class RemoteEndpoint: Inspecting, Administering {
     }
 
     func perform(_ request: Transport.Request) async throws(EndpointError) -> Transport.Reply {
-        if let problem = request.addressingProblem {
+        if let problem = try await addressingProblem(of: request) {
             throw .notBegun(
                 [request.doing ?? "the request for", request.resource].joined(separator: " "), reason: problem)
         }
         do throws(EndpointError) {
-            return try await transport.perform(request)
+            let reply = try await transport.perform(request)
+            ReplyTimes.current.get()?.add(reply.time)
+            return reply
         } catch {
             if error.isUnanswered || error == .unauthorized(address) { known.withLock { $0 = nil } }
             throw error
         }
     }
+
+    /// Why the broker would apply a request to another object than its path names; nil if it would not.
+    private func addressingProblem(of request: Transport.Request) async throws(EndpointError) -> String? {
+        if let problem = request.namingProblem { return problem }
+        guard request.path.prefix(while: { $0 != "?" }).contains("%2F"), try await hasDecodingProxy() else {
+            return nil
+        }
+        return "a proxy decodes %2F, so names with a slash cannot be addressed; make it pass the URI unchanged "
+            + "(nginx: $request_uri in proxy_pass; Apache: nocanon and AllowEncodedSlashes NoDecode)"
+    }
+
+    /// Requests a path that exists only if its `%2F` has been decoded on the way.
+    private func hasDecodingProxy() async throws(EndpointError) -> Bool {
+        if let known = decodesSlashes.withLock({ $0 }) { return known }
+        let request = Transport.Request(method: .GET, path: "/api%2Fwhoami", resource: "the user")
+        var isDecoded = true
+        do throws(EndpointError) {
+            _ = try Transport.decode(try await transport.perform(request), what: request.resource) as EndpointUser
+        } catch {
+            switch error {
+            case .notFound, .refused, .forbidden, .malformed, .server(..<502, _): isDecoded = false
+            // Either the login or this path is refused. The caller's own request will tell which.
+            case .unauthorized: return false
+            default: throw error
+            }
+        }
+        decodesSlashes.withLock { $0 = isDecoded }
+        return isDecoded
+    }
 }
 
 extension Transport.Request {
-    /// Why the broker would apply the request to another object than its path names; nil if it would not.
-    fileprivate var addressingProblem: String? {
+    /// Why a name in the path cannot be addressed at any broker; nil if all can.
+    fileprivate var namingProblem: String? {
         let names = path.prefix { $0 != "?" }.split(separator: "/", omittingEmptySubsequences: false).dropFirst()
         if let problem = names.lazy.compactMap({ String($0).urlProblem }).first { return problem }
         guard method != .GET, ["queues", "exchanges", "bindings"].contains(names.dropFirst().first) else { return nil }

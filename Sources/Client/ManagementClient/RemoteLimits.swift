@@ -8,12 +8,14 @@ package struct RemoteLimits: Hashable, Sendable {
     /// The largest reply read, bytes. RabbitMQ's list of 10,000 queues has 14 MB.
     package var maxReplySize: Int
     /// How many reads may be in flight at once.
-    var connections = Self.requestsInFlight
+    var connections = Self.readsInFlight
 
     /// The largest reply unless told otherwise: 64 MiB.
     package static let defaultLargestReply = 64 << 20
-    /// Reads in flight at once on one endpoint, and as many changes; more wait for their turn.
-    package static let requestsInFlight = 2
+    /// Reads in flight at once on one endpoint; more wait for their turn. The monitor sends fewer to a busy broker.
+    package static let readsInFlight = 12
+    /// The same for changes.
+    static let changesInFlight = 2
     /// How much of an error's body is read, bytes.
     static let maxErrorBodySize = 64 << 10
     /// How much of a broker's reason is repeated, characters.

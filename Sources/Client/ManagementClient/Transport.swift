@@ -38,6 +38,8 @@ final class Transport: Sendable {
         var body: ByteBuffer
         var retryAfter: String?
         var location: String?
+        /// From sending the request to the end of the reply.
+        var time = Duration.zero
     }
 
     /// An unused connection for reading is closed after this time.
@@ -94,6 +96,7 @@ final class Transport: Sendable {
         configuration.connectionPool.idleTimeout = Self.idleTimeout
         reading = HTTPClient(eventLoopGroup: loop, configuration: configuration)
         configuration.connectionPool.idleTimeout = Self.idleTimeoutForChanges
+        configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = RemoteLimits.changesInFlight
         changing = HTTPClient(eventLoopGroup: loop, configuration: configuration)
     }
 
@@ -179,8 +182,12 @@ final class Transport: Sendable {
     // MARK: Bodies
 
     static func decode<Value: Decodable>(_ reply: Reply, what: String) throws(EndpointError) -> Value {
+        try decode(reply.body, what: what)
+    }
+
+    static func decode<Value: Decodable>(_ body: ByteBuffer, what: String) throws(EndpointError) -> Value {
         do {
-            return try JSONDecoder().decode(Value.self, from: Data(reply.body.readableBytesView))
+            return try JSONDecoder().decode(Value.self, from: body.withUnsafeReadableBytes { Data($0) })
         } catch let error as DecodingError {
             throw .malformed("\(what): \(error.place)")
         } catch {

@@ -3,10 +3,21 @@ import WarrenReports
 /// The verdict that the screen shows, with the problems of each row.
 package struct ShownProblems: Sendable {
     package let verdict: Verdict
+    /// The alarms about a broker that answers, and their rows in the list of all problems.
+    package let causes: [Verdict.Line]
+    package let causeRefs: [ObjectRef]
+    /// Every problem by its row in that list. An effect is a line of its own there.
+    package private(set) var lines: [ObjectRef: Verdict.Line] = [:]
     private var byRow: [ObjectRef: [Problem]] = [:]
 
     package init(_ verdict: Verdict = Verdict()) {
         self.verdict = verdict
+        causes = verdict.alarms.filter { $0.problem.kind != .brokerUnreachable }
+        causeRefs = causes.map(\.problem.ref)
+        for line in verdict.alarms + verdict.notes + verdict.muted {
+            lines[line.problem.ref] = line
+            for effect in line.effects { lines[effect.ref] = Verdict.Line(problem: effect) }
+        }
         for problem in (verdict.alarms + verdict.notes).flatMap(\.problems) {
             // A stream is in two lists, and all queues of a leak have it.
             let subjects = problem.kind == .queueLeak ? problem.objects.filter { $0.type == .queue } : [problem.subject]

@@ -38,7 +38,7 @@ package struct Diagnosis: Sendable {
     /// Applies every rule, and begins and ends problems.
     package mutating func evaluate(at now: Seconds) {
         let facts = Facts(observations, open: log.open, patience: patience, now: now, wallClock: wallClock)
-        log.update(with: Problem.Kind.allCases.flatMap { $0.rule.find(in: facts) }, facts)
+        log.update(with: Problem.Kind.allCases.filter(facts.canApply).flatMap { $0.rule.find(in: facts) }, facts)
         requests = Request.all(facts)
     }
 }

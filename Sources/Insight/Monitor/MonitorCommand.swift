@@ -17,6 +17,8 @@ package enum MonitorCommand: Hashable, Sendable {
     /// Request everything visible and the vhosts now, even while paused or after a refusal. The requests wait only if
     /// the broker throttles them.
     case refresh
+    /// This queue has just been purged: see ``MonitorState/pendingPurges``.
+    case purged(QueueID)
     /// Stop or resume refreshing.
     case pause(Bool)
     /// Stop or resume all requests, also the attempts to reach a lost endpoint: the console shows another broker.

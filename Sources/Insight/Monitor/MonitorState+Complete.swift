@@ -17,8 +17,8 @@ extension MonitorState {
     package func isComplete(for resources: Set<Resource>) -> Bool {
         resources.union([.overview, .nodes, .queues, .vhosts]).allSatisfy { resource in
             if resource == .timeline { return recordsTimeline ? hasWholeTimeline : hasLeadership }
-            guard let path = resource.sample, resource != .leadership else { return true }
-            let sample = self[keyPath: path]
+            guard resource != .leadership else { return true }
+            let sample = self[outlineOf: resource]
             return capabilities.map(resource.isSupported) == false || sample.value != nil || sample.error != nil
         }
     }

@@ -37,8 +37,15 @@ package struct MonitorState: Sendable {
     package var selected: QueueID?
     /// The selected queue with its consumers.
     package var queue = Sample<QueueInfo>()
+    /// The first pages of these lists, in the chosen vhost.
+    @Indirect package var exchanges = Sample<Page<ExchangeInfo>>()
+    @Indirect package var connections = Sample<Page<ConnectionInfo>>()
+    @Indirect package var channels = Sample<Page<ChannelInfo>>()
+    @Indirect package var wiring = Sample<Wiring>()
+    /// The queues that were purged, while the broker still reports the count from before.
+    package var pendingPurges: Set<QueueID> = []
     /// The answers for the lists that panels declare.
-    var lists: [ListKey: Sample<any Sendable>] = [:]
+    var lists: [ListKey: Sample<ListValue>] = [:]
     /// The vhosts that the user may see.
     package var vhosts = Sample<[VhostInfo]>()
     /// The details of the open object.
@@ -85,12 +92,21 @@ package struct MonitorState: Sendable {
     package mutating func forgetLists() {
         queues.value = nil
         counted = nil
+        exchanges.value = nil
+        connections.value = nil
+        channels.value = nil
+        wiring.value = nil
         for list in lists.keys { lists[list]?.value = nil }
     }
 
     /// How many rows all lists have together, as a measure of memory.
     package var rowCount: Int {
-        lists.reduce(queues.value?.items.count ?? 0) { $0 + ($1.value.value.map($1.key.rowCount) ?? 0) }
+        let pages = [
+            queues.value?.items.count, exchanges.value?.items.count, connections.value?.items.count,
+            channels.value?.items.count,
+        ]
+        let others = lists.values.map(\.value?.rowCount) + [wiring.value?.bindings.values.joined().count]
+        return (pages + others).reduce(0) { $0 + ($1 ?? 0) }
     }
 
     /// Whether the operator has switched the broker's statistics off.

@@ -97,7 +97,7 @@ struct RecordingEncoder {
         (line.overview, line.nodes) = (changed { .init($0.overview) }, changed { .init($0.nodes) })
         (line.exchanges, line.channels) = (changed { .init($0.exchanges) }, changed { .init($0.channels) })
         line.connections = changed { .init($0.connections.map(Self.withoutProperties)) }
-        (line.wiring, line.faults) = (changed { .init($0[.wiring]) }, changed { .init($0.faults) })
+        (line.wiring, line.faults) = (changed { .init($0.wiring) }, changed { .init($0.faults) })
         line.leadership = changed { .init($0.leadership) }
         line.network = changed { state in
             var network = state.cluster
@@ -183,7 +183,7 @@ struct RecordingDecoder {
         state.problems =
             line.problems
             ?? (hasProblems ? state.problems : ProblemLog(nodes: state.nodes.value ?? [], at: state.time / .seconds(1)))
-        if let wiring = line.wiring { state[.wiring] = wiring.sample }
+        if let wiring = line.wiring { state.wiring = wiring.sample }
         state.probe = line.probe ?? state.probe
         let nodes = line.cluster ?? state.cluster.nodes
         state.clusterLog.cluster = line.network ?? state.cluster

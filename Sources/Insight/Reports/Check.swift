@@ -6,9 +6,6 @@ package import WarrenMonitor
 
 /// The diagnosis of a broker after some seconds, without a terminal: what `warren check` prints.
 package struct Check {
-    /// How much longer than asked it waits for the first answers.
-    private static let grace = Duration.seconds(4)
-
     /// The problems at the end of the observation, in the chosen virtual host.
     package let verdict: Verdict
     private let monitor: MonitorState
@@ -20,55 +17,86 @@ package struct Check {
         verdict = muting.verdict(monitor.problems, vhost: vhost)
     }
 
-    /// Observes a broker for some time.
+    /// Observes a broker for some time, and then for up to `timeout` until everything that may have a problem has been read.
     ///
+    /// - Parameter progress: Gets a line about what is happening, about once a second.
     /// - Throws: The endpoint's error if it never answers or refuses the user, and `notFound` for an unknown virtual host.
     package static func observe(
         _ endpoints: [PollingClient.Endpoint], vhost: String?, options: DiagnosisOptions, for time: Duration,
+        timeout: Duration,
+        progress: (String) -> Void = { _ in },
         muting: (MonitorState) -> Muting
     ) async throws -> Check {
         var options = options
         options.isHurried = true
         let (states, publish) = AsyncStream.makeStream(of: MonitorState?.self)
-        let client = PollingClient(endpoints: endpoints, visible: [.overview, .nodes], diagnosis: options) {
+        let client = PollingClient(endpoints: endpoints, visible: [.overview, .nodes, .queues], diagnosis: options) {
             publish.yield($0)
         }
         let polling = Task { await client.run() }
         let clock = Task {
             try await Task.sleep(for: time)
             publish.yield(nil)
-            try await Task.sleep(for: max(.seconds(15) - time, .zero) + grace)
+            try await Task.sleep(for: timeout)
             publish.finish()
         }
         defer {
             polling.cancel()
             clock.cancel()
         }
-        var (monitor, isOver) = (MonitorState(endpoints: endpoints.map(\.address)), false)
+        var monitor = MonitorState(endpoints: endpoints.map(\.address))
+        var isOver = false
         for await news in states {
-            (monitor, isOver) = (news ?? monitor, isOver || news == nil)
+            if let news { monitor = news } else { isOver = true }
             if let error = monitor.status.error, monitor.capabilities == nil { throw error }
             if let vhost, monitor.vhosts.value?.contains(where: { $0.name === vhost }) == false {
                 throw EndpointError.notFound("vhost '\(vhost)'")
             }
-            // While the broker waits for a node, nothing more will come.
-            let (cluster, isReading) = (monitor.cluster, monitor.problems.notChecked.contains(where: \.isInProgress))
+            let unread = unread(in: Verdict(monitor.problems, vhost: vhost), monitor)
+            progress(progressLine(unread: unread, elapsed: client.now, of: time))
             guard isOver, monitor.capabilities != nil else { continue }
-            if cluster.hasHangingLists ? !cluster.isWaitingForUnknownNode : cluster.isDivided || !isReading { break }
+            // While the broker waits for a node, or is gone, nothing more will come.
+            let cluster = monitor.cluster
+            let isFinal = unread.isEmpty || cluster.isDivided || monitor.status.error != nil
+            if cluster.hasHangingLists ? !cluster.isWaitingForUnknownNode : isFinal { break }
         }
         guard monitor.capabilities != nil else { throw EndpointError.timedOut(monitor.endpoint, after: client.now) }
         monitor.time = client.now
         return Check(monitor, muting: muting(monitor), vhost: vhost)
     }
 
-    /// Why there is no verdict on the queues, the nodes or their alarms; nil if they were read.
+    /// What the broker still has to send. A broker that has just stopped answering has no overdue list yet.
+    private static func unread(in verdict: Verdict, _ monitor: MonitorState) -> [Gap] {
+        let gaps = verdict.notChecked.filter(\.isInProgress)
+        return gaps.isEmpty && monitor.status == .stale ? [.overdue([.queues])] : gaps
+    }
+
+    private static func progressLine(unread: [Gap], elapsed: Duration, of time: Duration) -> String {
+        let clock =
+            elapsed < time
+            ? "Observing for another \(Figures.wholeAge(time - elapsed + .seconds(1)))"
+            : "Waiting for the broker (\(Figures.wholeAge(elapsed)))"
+        return unread.isEmpty ? clock : "\(clock); still to read: \(unread.map(\.subject).joined(separator: ", "))"
+    }
+
+    /// Says that the time has run out before everything was read; nil if it has not, or if that has a known reason.
+    package var delay: String? {
+        guard !Self.unread(in: verdict, monitor).isEmpty, monitor.status.error == nil,
+            !monitor.cluster.hasHangingLists, !monitor.cluster.isDivided
+        else { return nil }
+        return
+            "\(monitor.endpoint) is slow: the check is incomplete after \(Figures.wholeAge(monitor.time)); raise --timeout to wait longer"
+    }
+
+    /// Why there is no verdict on the queues, the nodes or their alarms; nil if they were read, or if there is only a ``delay``.
     package var failure: EndpointError? {
         if let error = monitor.status.error { return error }
         for case .closedVhosts(let names) in verdict.notChecked
         where vhost != nil || names.count == monitor.vhosts.value?.count {
             return .forbidden("vhost '\(names[0])'", tagNeeded: nil)
         }
-        guard let gap = verdict.notChecked.first(where: \.isEssential) else { return nil }
+        let missing = verdict.notChecked.first { $0.isInProgress ? delay == nil : $0.isEssential }
+        guard let gap = missing else { return nil }
         if monitor.cluster.hasHangingLists { return .timedOut(monitor.endpoint, after: monitor.time) }
         return monitor.surveyError ?? monitor.nodes.error
             ?? .unreachable(monitor.endpoint, reason: "\(gap.subject): \(gap.reason)")
@@ -87,9 +115,10 @@ package struct Check {
             (verdict.alarms + verdict.notes).flatMap { lines($0, $0.severity.rawValue) }
             + verdict.muted.flatMap { lines($0, "muted") }
         let gaps = verdict.notChecked.map { "not checked: \($0.subject) (\($0.reason))" }
+        let isComplete = gaps.isEmpty && delay == nil
         let result =
-            verdict.counts().map(\.text)
-            + (verdict.alarms.isEmpty ? [gaps.isEmpty ? "no problems" : "no problem seen"] : [])
+            (delay == nil ? [] : ["incomplete"]) + verdict.counts().map(\.text)
+            + (verdict.alarms.isEmpty ? [isComplete ? "no problems" : "no problem seen"] : [])
         let muted = verdict.muted.isEmpty ? [] : ["\(verdict.muted.count.grouped) muted"]
         let last =
             "\(monitor.endpoint): \((result + muted).joined(separator: ", ")); observed for \(Figures.wholeAge(monitor.time))"
@@ -99,13 +128,24 @@ package struct Check {
     private func sentence(_ problem: Problem) -> String {
         let subject = problem.subject
         let place = subject.vhost.isEmpty ? "" : " in \(subject.vhost)"
-        return (subject == .broker ? "" : "\(subject.type.rawValue) \(subject.title)\(place): ") + problem.cause.summary
+        return (subject == .broker ? "" : "\(subject.type.rawValue) \(subject.title)\(place): ") + problem.summary
     }
 
     // MARK: JSON
 
+    /// The document of a check that could not begin. It has the same fields as any other.
+    package static func document(endpoint: String?, error: String) -> JSONValue {
+        .object([
+            "endpoint": endpoint.map(JSONValue.string) ?? .null, "observed_seconds": .integer(0),
+            "problems": .array([]),
+            "not_checked": .array([.object(["what": .string("the broker"), "why": .string(error)])]),
+            "error": .string(error),
+        ])
+    }
+
     package var document: JSONValue {
         .object([
+            "error": (failure?.message ?? delay).map(JSONValue.string) ?? .null,
             "endpoint": .string(monitor.endpoint),
             "observed_seconds": .integer(Int(monitor.time / .seconds(1))),
             "problems": .array((verdict.alarms + verdict.notes + verdict.muted).map(json)),
@@ -124,6 +164,7 @@ package struct Check {
             "severity": .string(line.severity.rawValue), "kind": .string(problem.kind.rawValue),
             "summary": .string(sentence(problem)), "objects": .array(objects), "muted": .bool(mutedUntil != nil),
             "since": time(monitor.wallClock + problem.begin), "since_is_exact": .bool(problem.isBeginKnown),
+            "stale": .bool(problem.freshness == .stale),
             "evidence": .array(problem.cause.evidence.map(JSONValue.string)),
             "remedies": .array(problem.cause.remedies.map { .string($0.text) }),
             "effects": .array(line.effects.map { json(Verdict.Line(problem: $0)) }),

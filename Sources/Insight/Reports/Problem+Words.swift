@@ -9,7 +9,7 @@ extension Problem {
     }
 
     /// "orders: no consumer: 12 ready."
-    package var sentence: String { (subject == .broker ? "" : "\(title): ") + cause.summary + "." }
+    package var sentence: String { (subject == .broker ? "" : "\(title): ") + summary + "." }
 
     /// How long it has lasted at a time of the monitor: "2m", or ">2m" if it was there before the evidence begins. Nil if
     /// nothing is known.

@@ -8,7 +8,7 @@ package import WarrenRecording
 extension RecordingWriter {
     /// What is polled for a recording: all that a replay's overview and failover panel show.
     private static let resources: Set<Resource> = [
-        .overview, .nodes, .queues, .list(.channels), .list(.exchanges), .list(.wiring), .faults, .timeline,
+        .overview, .nodes, .queues, .channels, .exchanges, .wiring, .faults, .timeline,
         .leadership,
     ]
     /// Of a broker with many queues, at most so many that have a problem are read in full.

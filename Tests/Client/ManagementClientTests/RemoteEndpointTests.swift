@@ -395,7 +395,7 @@ import WarrenMessagesModel
         }
     }
 
-    @Test("no more than two requests are in flight at once")
+    @Test("no more reads than the limit are in flight at once")
     func inFlight() async throws {
         let counts = Mutex((now: 0, most: 0))
         let gate = DispatchSemaphore(value: 0)
@@ -407,18 +407,20 @@ import WarrenMessagesModel
         }
         // The test holds the answers back: on a busy machine for longer than a request may usually take.
         let limits = RemoteLimits(connectTimeout: .seconds(240), requestTimeout: .seconds(240))
+        let most = RemoteLimits.readsInFlight
+        let total = most + 4
         try await withEndpoint(limits: limits, answer) { endpoint, server in
             try await withThrowingTaskGroup { group in
-                for _ in 0..<8 { group.addTask { _ = try await endpoint.nodes() } }
-                for served in 0..<8 {
-                    try await wait { counts.withLock { $0.now } == min(2, 8 - served) }
+                for _ in 0..<total { group.addTask { _ = try await endpoint.nodes() } }
+                for served in 0..<total {
+                    try await wait { counts.withLock { $0.now == min(most, total - served) } }
                     gate.signal()
                 }
                 try await group.waitForAll()
             }
-            #expect(server.requests.count == 8)
+            #expect(server.requests.count == total)
         }
-        #expect(counts.withLock { $0.most } == 2)
+        #expect(counts.withLock { $0.most } == most)
     }
 
     @Test("of two consumers that are listed as single active, the queue decides; those of a deleted queue are left out")

@@ -107,8 +107,10 @@ final class ScriptedServer: Sendable {
             pending = []
         }
         while let request = readRequest(connection, &pending) {
-            log.withLock { $0.append(request) }
-            switch answer(request) {
+            // No script stands for a proxy that decodes paths, so the question for one is answered as RabbitMQ does.
+            let isProbe = request.line.contains("/api%2Fwhoami")
+            if !isProbe { log.withLock { $0.append(request) } }
+            switch isProbe ? .json("", status: 400) : answer(request) {
             case .send(let text):
                 guard write(connection, text) else { return }
             case .sendBytes(let bytes):

@@ -61,7 +61,7 @@ struct DashboardTests {
             ],
             .unacked: ["Unacked 212", "payments 10/10", "invoices 50"],
             .attention: ["Needs attention 3", "payments", "drops 12/s as unroutable:"],
-            .queues: ["Queues", "payments", "211", "orders.eu", "1900", "+2.0"],
+            .queues: ["Queues", "payments", "211", "orders.eu", "1900", "+120"],
             .exchanges: [
                 "Exchanges", "orders", "820/s", "orders.eu 820/s", "✖ no queue", "no rate per",
             ],
@@ -136,7 +136,7 @@ struct DashboardTests {
         var state = try dashboard(120, 40)
         #expect(
             state.box(.attention)[1...2] == [
-                ">✖ audit drops 12/s as unroutable: it has no binding >4m b bind",
+                ">✖ audit drops 12/s as unroutable: it has no binding (30s average) >4m b bind",
                 "▲ payments no ack for 4m from Bunny 10.0.4.19:50000, which holds 10 messages; 211 ready >4m x close",
             ])
         _ = state.press(["j", "x"])
@@ -163,7 +163,7 @@ struct DashboardTests {
         var state = try dashboard { monitor in
             monitor.queues.value?.items[1].arguments = ["x-dead-letter-exchange": "orders"]
             let binding = BindingInfo(vhost: "/", source: "orders", destination: Fixture.names[4], routingKey: "#")
-            monitor[.wiring].value = Wiring(bindings: [binding], consumers: [])
+            monitor.wiring.value = Wiring(bindings: [binding], consumers: [])
         }
         #expect(state.verdict.notes.map(\.problem.kind) == [.oldDeadLetters])
         _ = state.press(["G", .enter, "G", "M"])

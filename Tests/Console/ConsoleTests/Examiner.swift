@@ -18,6 +18,9 @@ struct Examiner {
         if let error = monitor.nodes.error { diagnosis.record(.failed(.nodes, reason: error.message), at: now) }
         for queue in monitor.queues.value?.items ?? [] { diagnosis.record(.unanswered(.queue(queue.id)), at: now) }
         diagnosis.evaluate(at: now)
+        // The broker has no samples of its clients either.
+        for request in diagnosis.requests { diagnosis.record(.unanswered(request), at: now) }
+        diagnosis.evaluate(at: now)
         (monitor.problems, examinedAt) = (diagnosis.log, now)
     }
 
@@ -62,7 +65,7 @@ struct Examiner {
         }
         var vhost = VhostInfo(name: "/")
         vhost.messageStats = count(overview.messageStats)
-        let wiring = monitor[.wiring].value
+        let wiring = monitor.wiring.value
         let consumers = queues.flatMap { queue in
             (wiring?.consumers(of: queue) ?? queue.consumerDetails ?? []).map { listed in
                 var consumer = listed

@@ -108,7 +108,7 @@ func completingNames() throws {
 @Test("the right arrow completes the names of arguments and their values; the form polls the exchanges for it")
 func completingArguments() throws {
     var state = try Fixture.console(monitor: Fixture.objects())
-    #expect(state.press(["c"]) == [.monitor(.show(PanelID.queues.resources.union([.list(.exchanges)])))])
+    #expect(state.press(["c"]) == [.monitor(.show(PanelID.queues.resources.union([.exchanges])))])
     _ = state.press(Array(repeating: .tab, count: 8))
     for word in ["overf", "r", " letter-ex", "au"] {
         state.enter(text: word)

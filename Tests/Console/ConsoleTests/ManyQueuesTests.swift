@@ -18,7 +18,7 @@ struct CountingRig {
     var kept: [KeptSample]? = []
     var problems = ProblemLog()
     /// Every request so far.
-    var asked: [Poller.Request] = []
+    var asked: [Query] = []
     private var core: MonitorCore
     private var wake: Duration?
 
@@ -35,13 +35,11 @@ struct CountingRig {
 
     var names: [String] { state.queues.rows.map(\.ref.name) }
     var text: String { state.render().text }
-    var censuses: Int { asked.count { $0.resource == .queues } - pages }
-    var pages: Int { asked.count { $0.query.parameters is QueuePageRequest } }
-    var rowsRead: [String] { parameters(of: .rows, as: [QueueID].self).joined().map(\.name) }
-    var chartsRead: [ChartSubject] { parameters(of: .keptSamples, as: ChartSubject.self) }
-
-    private func parameters<Value>(of resource: Resource, as _: Value.Type) -> [Value] {
-        asked.filter { $0.resource == resource }.compactMap { $0.query.parameters as? Value }
+    var censuses: Int { asked.count { if case .counts = $0 { true } else { false } } }
+    var pages: Int { asked.count { if case .queues = $0 { true } else { false } } }
+    var rowsRead: [String] { asked.compactMap { if case .queue(let id) = $0 { id.name } else { nil } } }
+    var chartsRead: [ChartSubject] {
+        asked.compactMap { if case .keptSamples(let subject) = $0 { subject } else { nil } }
     }
 
     mutating func pass(_ seconds: Int) {
@@ -67,35 +65,30 @@ struct CountingRig {
     private mutating func send(_ event: MonitorCore.Event) {
         var events = [event]
         while !events.isEmpty {
-            for action in core.apply(events.removeFirst(), at: state.now) {
-                if case .wake(let time) = action { wake = time }
-                guard case .fetch(let request) = action else { continue }
-                asked.append(request)
-                events.append(.finished(request.id, answer(request)))
-            }
+            let output = core.apply(events.removeFirst(), at: state.now)
+            wake = output.wakeAt
+            asked += output.requests.map(\.query)
+            events += output.requests.map { .finished($0.id, answer($0.query)) }
         }
-        core.state.problems = problems
-        handle(.monitor(core.state))
+        var monitor = core.state
+        monitor.problems = problems
+        handle(.monitor(monitor))
     }
 
-    private func answer(_ request: Poller.Request) -> Result<any Sendable, EndpointError> {
-        let parameters = request.query.parameters
-        switch request.resource {
+    private func answer(_ query: Query) -> Result<Answer, EndpointError> {
+        switch query {
         case .capabilities:
             var capabilities = EndpointCapabilities(product: .rabbitMQ, version: "4.3.6")
             (capabilities.countableQueues, capabilities.keepsHistory) = (queues.count, true)
-            return .success(capabilities)
+            return .success(.capabilities(capabilities))
         case .overview:
             var overview = Fixture.overview(step: 0)
             overview.objectTotals.queues = queues.count
-            return .success(overview)
-        case .nodes: return .success(Fixture.nodes)
-        case .vhosts: return .success([VhostInfo(name: "/"), VhostInfo(name: "test")])
-        case .queues:
-            if let page = parameters as? QueuePageRequest {
-                return Result { () throws(EndpointError) in try page.page(of: queues) }
-            }
-            let vhost = parameters as? String
+            return .success(.overview(overview))
+        case .nodes: return .success(.nodes(Fixture.nodes))
+        case .vhosts: return .success(.vhosts([VhostInfo(name: "/"), VhostInfo(name: "test")]))
+        case .queues(let page): return Result { () throws(EndpointError) in .queues(try page.page(of: queues)) }
+        case .counts(let vhost):
             let entries = queues.filter { vhost == nil || $0.vhost == vhost }.map {
                 var entry = QueueCounts.Entry(
                     $0.id, type: $0.type, node: $0.node, ready: $0.messagesReady,
@@ -103,12 +96,11 @@ struct CountingRig {
                 entry.total = $0.messages
                 return entry
             }
-            return .success(CountedQueues(QueueCounts(entries: entries, source: source, missing: missing)))
-        case .rows:
-            let wanted = Set(parameters as? [QueueID] ?? [])
-            let found = queues.filter { wanted.contains($0.id) }
-            return .success(RowsRead(queues: found, gone: wanted.subtracting(found.map(\.id))))
-        case .keptSamples: return kept.map { .success($0) } ?? .failure(.notFound("the history"))
+            return .success(.counts(CountedQueues(QueueCounts(entries: entries, source: source, missing: missing))))
+        case .queue(let id):
+            return queues.first { $0.id == id }.map { .success(.queue($0)) } ?? .failure(.notFound("the queue"))
+        case .keptSamples(let subject):
+            return kept.map { .success(.keptSamples($0, of: subject)) } ?? .failure(.notFound("the history"))
         default: return .failure(.notFound("this list"))
         }
     }
@@ -263,12 +255,12 @@ func chartsBeginWithKeptSamples() throws {
     #expect(rig.state.monitor.history.overview.first?.ready == 160)
 }
 
-@Test("samples that a broker has failed to give are requested once more")
+@Test("samples that a broker has failed to give are requested again, less and less often")
 func keptSamplesAreRetried() throws {
     var failing = try CountingRig { $0.kept = nil }
     failing.type("1")
     failing.pass(100)
-    #expect(failing.chartsRead == [.overview, .overview])
+    #expect(failing.chartsRead == Array(repeating: .overview, count: 4), "after 15, 45 and 90 s")
 
     var rig = try CountingRig { $0.kept = nil }
     rig.type("1")

@@ -18,7 +18,7 @@ extension Fixture {
             monitor.connections = sample(Page(whole: connections))
             monitor.channels = sample(Page(whole: channels))
             monitor[.consumers] = sample(consumerPage())
-            monitor[.wiring] = sample(Wiring(bindings: bindings, consumers: consumers))
+            monitor.wiring = sample(Wiring(bindings: bindings, consumers: consumers))
             monitor.vhosts = sample([VhostInfo(name: "/")])
             monitor.policies = sample(policies)
             addSettings(to: &monitor)

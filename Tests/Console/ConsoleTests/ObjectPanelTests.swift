@@ -20,8 +20,8 @@ private func performed(_ effects: [Effect]) -> Mutation? {
 func panelKeys() throws {
     var state = try open(.overview)
     let panels: [(Key, PanelID, Resource)] = [
-        ("2", .queues, .queues), ("3", .exchanges, .list(.exchanges)), ("4", .connections, .list(.connections)),
-        ("5", .channels, .list(.channels)), ("6", .nodes, .nodes), ("1", .overview, .overview),
+        ("2", .queues, .queues), ("3", .exchanges, .exchanges), ("4", .connections, .connections),
+        ("5", .channels, .channels), ("6", .nodes, .nodes), ("1", .overview, .overview),
     ]
     for (key, panel, resource) in panels {
         let effects = state.press([key])

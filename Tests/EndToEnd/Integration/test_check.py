@@ -1,10 +1,12 @@
 """The exit codes and the formats of `warren check`. test_situations.py and DiagnosisTests check what it finds."""
 import json
 import os
+import re
 
 import pytest
 
 from brokers import free_port, run
+from link import Link
 
 
 @pytest.fixture
@@ -41,6 +43,61 @@ def test_a_vhost_that_the_user_may_not_see_is_not_called_healthy(check, rabbitmq
     request.addfinalizer(lambda: rabbitmq.api("DELETE", "users/check-only"))
     closed = check(rabbitmq.url(), "--vhost", "/", user="check-only", password="secret")
     assert closed.returncode == 77 and "not checked: vhost /" in closed.stdout, closed
+
+
+def test_the_json_of_a_dead_broker_has_the_same_fields_as_any_other(check, new_warren):
+    healthy = json.loads(check(new_warren("--ephemeral").start().url(), "--format", "json").stdout)
+    done = check(f"http://127.0.0.1:{free_port()}", "--format", "json")
+    dead = json.loads(done.stdout)
+    assert done.returncode == 69 and dead.keys() == healthy.keys()
+    assert healthy["error"] is None and "cannot be reached" in dead["error"] and dead["not_checked"]
+
+
+def test_a_check_that_runs_out_of_time_prints_what_it_has_and_never_exits_with_0(check, new_warren):
+    broker = new_warren("--ephemeral").start()
+    with Link(broker.ports["http"][0], route=lambda path: None if "/channels" in path else path) as link:
+        silent = check(link.url, "--timeout", "4")
+        assert silent.returncode == 69 and "is slow" in silent.stderr and "incomplete" in silent.stdout, silent
+        broker.api("PUT", "vhost-limits/%2F/max-queues", {"value": 1})
+        broker.api("PUT", "queues/%2F/only", {"durable": True})
+        full = check(link.url, "--timeout", "4")
+        assert full.returncode == 1 and "is slow" in full.stderr and "has reached its limit" in full.stdout, full
+
+
+def test_a_broker_that_stops_answering_during_a_check_is_not_called_healthy(check, new_warren):
+    def route(path):
+        is_repeated = link.requests.count(f"GET {path}") > 1
+        return None if "/queues" in path and is_repeated else path
+
+    with Link(new_warren("--ephemeral").start().ports["http"][0], route=route) as link:
+        done = check(link.url, "--for", "13", "--timeout", "1")
+    assert done.returncode == 69 and "no problems" not in done.stdout, done
+
+
+def test_a_check_waits_for_a_distant_broker(check, new_warren):
+    with Link(new_warren("--ephemeral").start().ports["http"][0], delay=0.3) as link:
+        done = check(link.url, "--for", "0")
+    assert done.returncode == 0 and ": no problems" in done.stdout, done
+    assert 2 < link.most_at_once <= 10
+
+
+@pytest.mark.parametrize("failing", ["queues", "overview|nodes|queues|channels"])
+def test_a_check_goes_on_without_statistics_that_fail(check, rabbitmq, failing):
+    def route(path):
+        return 500 if re.match(f"/api/({failing})", path) and "disable_stats=true" not in path else path
+
+    with Link(rabbitmq.ports["http"][0], route=route) as link:
+        done = check(link.url, "--for", "7", "--format", "json")
+    report = json.loads(done.stdout)
+    unchecked = {gap["what"] for gap in report["not_checked"]}
+    assert report["error"] is None and "consumers and losses" in unchecked and not unchecked & {"queues", "nodes", "alarms"}, done
+
+
+def test_a_proxy_that_decodes_slashes_is_named_and_gets_no_request_for_the_wrong_object(binary, rabbitmq):
+    with Link(rabbitmq.ports["http"][0], route=lambda path: re.sub("/+", "/", path.replace("%2F", "/"))) as link:
+        done = run(binary, "audit", link.url, "--vhost", "/")
+    assert done.returncode != 0 and "a proxy decodes %2F" in done.stderr, done
+    assert not [request for request in link.requests if "/%2F" in request]
 
 
 @pytest.mark.long

@@ -148,7 +148,7 @@ import WarrenManagementModel
             }
         }
         var scene = Scene(time: 0)
-        scene.readings = [.counts(counts), .settings(settings)]
+        scene.readings = [.counts(counts), .settings(settings.map(QueueOutline.init))]
         for reading in try scene.allReadings() { diagnosis.record(reading, at: 0) }
         diagnosis.evaluate(at: 0)
         let asked = diagnosis.requests.compactMap {

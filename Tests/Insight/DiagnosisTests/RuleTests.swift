@@ -102,10 +102,11 @@ private let consumers: [Situation] = [
     Situation("some messages fail once and then succeed") {
         $0.consumed("payments", unacked: 1, acked: $1 * 10, redelivered: $1)
     },
-    Situation("consumers are too slow", "warning slow-consumers mail", saying: "(5.0 of 8.0/s)") {
+    Situation("consumers are too slow", "warning slow-consumers mail", saying: "they take 5.0 of 8.0/s") {
         $0.consumed("mail", ready: $1 * 3, unacked: 10, acked: $1 * 5)
     },
-    Situation("slow consumers have filled their queue", "critical slow-consumers mail", saying: "(8.0 of 20/s)") {
+    Situation("slow consumers have filled their queue", "critical slow-consumers mail", saying: "they take 8.0 of 20/s")
+    {
         $0.consumed(
             "mail", ["x-max-length": 3_000], ready: min(3_000, $1 * 12), unacked: 10, acked: $1 * 8,
             unread: max(0, $1 * 12 - 3_000))

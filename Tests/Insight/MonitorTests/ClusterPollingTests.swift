@@ -13,93 +13,65 @@ private let embedded: EndpointCapabilities = {
 }()
 private let queue = QueueID(vhost: "/", name: "orders")
 
-/// A poller that knows its endpoint's capabilities; all its requests were answered at time 0.
-private func poller(
-    _ capabilities: EndpointCapabilities, visible: Set<Resource>,
-    watching: [QueueID] = [queue]
-) -> Poller {
-    var poller = Poller(endpoints: 1, visible: visible)
-    let open = poller.wake(at: .zero).fetches
-    answer(&poller, open.flatMap { poller.finish($0.id, .capabilities(capabilities), at: .zero) }, at: .zero)
-    answer(&poller, poller.apply(.watch(watching), at: .zero), at: .zero)
-    return poller
+/// A monitor that watches one queue. All its requests were answered at time 0.
+private func rig(_ capabilities: EndpointCapabilities, visible: Set<Resource>) -> MonitorRig {
+    var rig = MonitorRig(capabilities, visible: visible)
+    rig.queues = [QueueInfo(queue.name, ready: 0)]
+    rig.run(until: 0)
+    return rig
 }
 
-/// Answers all requests until none is left; returns what was requested.
-@discardableResult
-private func answer(_ poller: inout Poller, _ actions: [Poller.Action], at now: Duration) -> [Resource] {
-    var asked: [Resource] = []
-    var open = actions.fetches
-    while !open.isEmpty {
-        let request = open.removeFirst()
-        asked.append(request.resource)
-        open += poller.finish(request.id, .reply, at: now).fetches
-    }
-    return asked
+@Test(
+    "the timeline of the embedded engine is asked for four times a second while it is shown, once while it is not",
+    arguments: [true, false])
+func timelinePace(isShown: Bool) {
+    var rig = rig(embedded, visible: isShown ? [.timeline] : [])
+    #expect(rig.run(until: 1).count { $0 == .timeline(watching: [queue]) } == (isShown ? 4 : 1))
 }
 
-@Test("the timeline of the embedded engine is asked for four times a second while it is shown, once while it is not")
-func timelinePace() {
-    var shown = poller(embedded, visible: [.overview, .timeline])
-    #expect(answer(&shown, shown.wake(at: .milliseconds(249)), at: .milliseconds(249)).isEmpty)
-    #expect(answer(&shown, shown.wake(at: .milliseconds(250)), at: .milliseconds(250)) == [.timeline])
-    var hidden = poller(embedded, visible: [.overview])
-    #expect(answer(&hidden, hidden.wake(at: .milliseconds(999)), at: .milliseconds(999)).isEmpty)
-    #expect(answer(&hidden, hidden.wake(at: .seconds(1)), at: .seconds(1)).contains(.timeline))
-}
-
-@Test("the timeline of another Warren is asked for once a second; while it is not shown less, and its watch list stays")
-func remoteTimelinePace() {
-    var remote = EndpointCapabilities(product: .warren, version: "1", injectsFaults: true, recordsTimeline: true)
-    remote.statisticsInterval = .zero
-    let shown = poller(remote, visible: [.overview, .timeline])
-    #expect(shown.effectiveInterval(.timeline) == .seconds(1))
-    var hidden = poller(remote, visible: [.overview])
-    #expect(!answer(&hidden, hidden.wake(at: .seconds(3)), at: .seconds(3)).contains(.timeline))
-    var asked = hidden.wake(at: .seconds(4)).fetches
-    while let request = asked.first, request.resource != .timeline {
-        asked = Array(asked.dropFirst()) + hidden.finish(request.id, .reply, at: .seconds(4)).fetches
-    }
-    #expect(asked.first?.asks(.timeline, nil) == true)
+@Test(
+    "the timeline of another Warren is asked for once a second; while it is not shown less, and its watch list stays",
+    arguments: [true, false])
+func remoteTimelinePace(isShown: Bool) {
+    var rig = rig(
+        EndpointCapabilities(product: .warren, version: "1", recordsTimeline: true), visible: isShown ? [.timeline] : []
+    )
+    #expect(rig.run(until: 5).count { $0 == .timeline(watching: isShown ? [queue] : nil) } == (isShown ? 5 : 1))
 }
 
 @Test("an endpoint that records nothing is asked who leads the watched queues, while that is shown")
 func leadershipPace() {
-    let rabbit = EndpointCapabilities(product: .rabbitMQ, version: "3.13.0")
-    var shown = poller(rabbit, visible: [.overview, .timeline, .leadership])
-    #expect(answer(&shown, shown.wake(at: .seconds(1)), at: .seconds(1)) == [.leadership])
-    var nobody = poller(rabbit, visible: [.overview, .leadership], watching: [])
-    #expect(!answer(&nobody, nobody.wake(at: .seconds(1)), at: .seconds(1)).contains(.leadership))
+    var rig = rig(.rabbit, visible: [.timeline, .leadership])
+    #expect(rig.run(until: 1) == [.leadership([queue])])
+    #expect((rig.send(.watch([])) + rig.run(until: 4)).isEmpty)
 }
 
 @Test("faults and the timeline are requested only from an endpoint that has them")
 func optionalResources() {
-    func asked(_ capabilities: EndpointCapabilities) -> Set<Resource> {
-        var poller = poller(capabilities, visible: [.faults, .timeline])
-        return Set(answer(&poller, poller.apply(.refresh, at: .zero), at: .zero))
+    func asked(_ capabilities: EndpointCapabilities) -> Set<Query> {
+        Set(rig(capabilities, visible: [.faults, .timeline]).sent.map(\.query))
     }
-    #expect(asked(embedded).isSuperset(of: [.faults, .timeline]))
-    #expect(asked(.embedded(version: "1")).isDisjoint(with: [.faults, .timeline]))
+    #expect(asked(embedded).isSuperset(of: [.faults, .timeline(watching: [queue])]))
+    #expect(asked(.ownEngine).isDisjoint(with: [.faults, .timeline(watching: [queue])]))
 }
 
 @Test("other queues to watch are asked for at once")
 func watching() {
-    var poller = poller(embedded, visible: [.overview, .timeline])
+    var rig = rig(embedded, visible: [.timeline])
     let other = [QueueID(vhost: "/", name: "mail")]
-    #expect(poller.apply(.watch(other), at: .milliseconds(10)).asksOnly(.timeline, other))
-    #expect(poller.apply(.watch(other), at: .milliseconds(20)).isEmpty)
+    #expect(rig.send(.watch(other)) == [.timeline(watching: other)])
+    #expect(rig.send(.watch(other)).isEmpty)
 }
 
-@Test("an answer that is dropped, for other queues are watched by then, leaves no hole: its time is asked for again")
-func droppedAnswer() throws {
-    var poller = poller(embedded, visible: [.overview, .timeline])
-    let kept = try #require(poller.wake(at: .seconds(1)).fetches.first { $0.resource == .timeline })
-    _ = poller.finish(kept.id, .reply, at: .seconds(2))
-    let dropped = try #require(poller.wake(at: .seconds(5)).fetches.first { $0.resource == .timeline })
-    #expect(dropped.keptFrom == .seconds(1))
-    _ = poller.apply(.watch([QueueID(vhost: "/", name: "mail")]), at: .seconds(6))
-    let next = poller.finish(dropped.id, .reply, at: .seconds(7)).fetches.first { $0.resource == .timeline }
-    #expect(next?.keptFrom == .seconds(1))
+@Test(
+    "an answer that is dropped, because other queues are watched by then, leaves no hole: its time is asked for again")
+func droppedAnswer() {
+    var rig = rig(embedded, visible: [.timeline])
+    rig.run(until: 1)
+    rig.roundTrip = 0.1
+    rig.run(until: 1.25)
+    rig.send(.watch([]))
+    #expect(rig.run(until: 1.35) == [.timeline(watching: [])] && rig.core.cluster.timelineAskedAt == .seconds(1))
 }
 
 @Test("the queues with the most traffic are watched, replicated ones first, and stay as long as they are there")

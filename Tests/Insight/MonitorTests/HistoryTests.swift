@@ -58,7 +58,7 @@ import WarrenManagementModel
         var history = History()
         _ = history.record([queue("q", published: 0)], at: .zero)
         _ = history.record([queue("q", published: 100)], at: .seconds(1))
-        let detail = history.record(detail: queue("q", published: 101), at: .milliseconds(1010), asPoint: false)
+        let detail = history.record(detail: queue("q", published: 101), at: .milliseconds(1010), isListed: true)
         #expect(detail.messageStats?.publish?.rate == 100)
         #expect(history.queue(detail.id).count == 2, "a detail between pages is no point of its own")
     }

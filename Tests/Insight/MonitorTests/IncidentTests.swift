@@ -249,16 +249,20 @@ func deletedInOutage() {
 
 @Test("while lists hang only the nodes are requested, and a list that RabbitMQ caches is suspect afterwards")
 func heldLists() throws {
-    let list = Resource.list(PolledList("connections", isCachedByBroker: true) { _, _ in 0 })
-    var poller = Poller(endpoints: 1, visible: [.nodes, list])
-    let first = try #require(poller.wake(at: .zero).fetches.first)
-    let open = poller.finish(first.id, .capabilities(.init(product: .rabbitMQ, version: "4.3.6")), at: .zero).fetches
-    #expect(open.map(\.resource) == [.nodes, list])
-    _ = poller.take(Poller.Precautions(holdsLists: true), endpoint: nil, at: .seconds(3))
-    let next = open.flatMap {
-        poller.finish($0.id, .failed(.timedOut("a", after: .seconds(20))), at: .seconds(20)).fetches
+    var console = try #require(
+        (0..<100).lazy.map { SimulatedConsole(seed: $0) }.first { console in
+            var console = console
+            console.run(until: console.history.end)
+            return !console.sentWhileHeld.isEmpty && !console.core.cluster.precautions.holdsLists
+        })
+    while console.sentWhileHeld.isEmpty || console.core.cluster.precautions.holdsLists {
+        console.run(until: console.now + 60, events: 1)
     }
-    #expect(next.map(\.resource) == [.nodes] && poller.capabilities != nil)
-    let again = try #require(poller.take(Poller.Precautions(), endpoint: nil, at: .seconds(63)).fetches.first)
-    #expect(poller.suspect(again.id, at: .seconds(64)) == list && poller.suspect(again.id, at: .seconds(500)) == nil)
+    #expect(console.sentWhileHeld.subtracting([.capabilities]) == [.nodes])
+    var watch = console.core.cluster
+    let answer = Answer.connections(Page(whole: [ConnectionInfo(name: "client")]))
+    let repeated = [0, 1, 3_600].map {
+        watch.isRepeated(answer, to: .connections(vhost: nil), at: console.core.state.time + .seconds($0))
+    }
+    #expect(repeated == [false, true, false])
 }

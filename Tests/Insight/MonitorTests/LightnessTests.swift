@@ -5,58 +5,20 @@ import WarrenManagementModel
 
 /// The monitor does little, and says the same as if it did everything.
 @Suite struct LightnessTests {
-    /// A monitor of an embedded broker with the decisions of its publisher. The test answers its requests.
-    private struct Rig {
-        var core = MonitorCore(
-            addresses: ["a"], interval: .seconds(1), visible: [.overview, .nodes, .queues], queues: QueuePageRequest())
-        var publisher = Publisher()
-        var open: [Poller.Request] = []
-
-        init() {
-            send(.started, at: 0)
-            while !open.isEmpty { answer(at: 0) }
-        }
-
-        @discardableResult mutating func send(_ event: MonitorCore.Event, at milliseconds: Int) -> Publisher.Decision {
-            let before = core.urgent
-            open += core.apply(event, at: .milliseconds(milliseconds)).fetches
-            return publisher.decide(after: event, core, isUrgent: core.urgent != before)
-        }
-
-        /// Answers the oldest request.
-        @discardableResult mutating func answer(at milliseconds: Int) -> Publisher.Decision {
-            let request = open.removeFirst()
-            let answer: any Sendable =
-                switch request.resource {
-                case .capabilities: EndpointCapabilities.embedded(version: "1")
-                case .overview: Overview()
-                case .nodes: [NodeInfo]()
-                case .queues: Page<QueueInfo>(whole: [])
-                case .queue: QueueInfo(vhost: "/", name: "q")
-                default: [VhostInfo]()
-                }
-            return send(.finished(request.id, .success(answer)), at: milliseconds)
-        }
-
-        /// Wakes the monitor and answers at once. Returns what it has asked for.
-        @discardableResult mutating func refresh(at milliseconds: Int) -> Set<Resource> {
-            send(.woken, at: milliseconds)
-            var asked: Set<Resource> = []
-            while let request = open.first {
-                asked.insert(request.resource)
-                answer(at: milliseconds)
-            }
-            return asked
-        }
+    /// The milliseconds at which a refresh is published, if the overview takes 10 of them, and the others longer.
+    private func publishingTimes(othersTake seconds: Double, isManual: Bool = false) -> Set<Int> {
+        var rig = MonitorRig(.rabbit)
+        rig.run(until: 4)
+        rig.work = { $0 == .overview ? 0.01 : seconds }
+        if isManual { rig.send(.refresh) }
+        let start = isManual ? 4.0 : 5
+        rig.run(until: start + 0.9)
+        return Set(
+            rig.published.map { Int((($0.time - .seconds(start)) / .milliseconds(1)).rounded()) }.filter { $0 >= 0 })
     }
 
     @Test("the answers of one refresh are published once, with the last of them")
-    func oneState() {
-        var rig = Rig()
-        rig.refresh(at: 1_000)
-        let decisions = [rig.send(.woken, at: 2_000)] + [2_010, 2_020, 2_030].map { rig.answer(at: $0) }
-        #expect(decisions == [.skip, .hold(until: .milliseconds(2_260)), .skip, .publish])
-    }
+    func oneState() { #expect(publishingTimes(othersTake: 0.03) == [30]) }
 
     @Test("the same filter is applied again to new counts, and after a queue has gone")
     func filterFollowsCounts() {
@@ -81,32 +43,10 @@ import WarrenManagementModel
     }
 
     @Test("an answer waits a quarter of a second at most for a slow one")
-    func slowAnswer() {
-        var rig = Rig()
-        rig.refresh(at: 1_000)
-        rig.send(.woken, at: 2_000)
-        rig.answer(at: 2_010)
-        let decisions = [2_259, 2_260].map { rig.send(.woken, at: $0) }
-        #expect(decisions == [.skip, .publish])
-    }
+    func slowAnswer() { #expect(publishingTimes(othersTake: 0.8) == [260, 800]) }
 
     @Test("after a command no answer waits for another")
-    func afterCommand() {
-        var rig = Rig()
-        rig.refresh(at: 1_000)
-        let decisions = [rig.send(.command(.refresh), at: 1_500), rig.answer(at: 1_510)]
-        #expect(decisions == [.publish, .publish] && !rig.open.isEmpty)
-    }
-
-    @Test("a queue that is selected between two refreshes is read with the overview from then on")
-    func inStep() {
-        var rig = Rig()
-        rig.send(.command(.select(QueueID(vhost: "/", name: "q"))), at: 400)
-        rig.answer(at: 400)
-        let asked = [1_000, 1_400, 2_000].map { rig.refresh(at: $0) }
-        let all: Set<Resource> = [.overview, .nodes, .queues, .queue]
-        #expect(asked == [all, [], all])
-    }
+    func afterCommand() { #expect(publishingTimes(othersTake: 0.03, isManual: true) == [0, 10, 30]) }
 
     @Test(
         "a page from counts is the page that sorting all queues gives",

@@ -13,8 +13,8 @@ import WarrenManagementModel
         var names = ["rabbit1", "rabbit2", "rabbit3"]
         var leader = "rabbit1"
         var down: String?
-        /// The address that no longer answers.
-        var deadAddress: String?
+        /// The endpoint that no longer answers.
+        var deadEndpoint: Int?
 
         private var nodes: [NodeInfo] {
             names.map { name in
@@ -24,61 +24,46 @@ import WarrenManagementModel
             }
         }
 
-        func answer(_ resource: Resource) -> (any Sendable)? {
-            switch resource {
-            case .capabilities: return EndpointCapabilities(product: .rabbitMQ, version: "3.10.8")
-            case .overview: return Overview()
-            case .nodes: return nodes
-            case .leadership:
+        func answer(_ query: Query, at endpoint: Int) -> Result<Answer, EndpointError>? {
+            guard endpoint != deadEndpoint else { return .failure(.unreachable("mq", reason: "connection refused")) }
+            switch query {
+            case .nodes: return .success(.nodes(nodes))
+            case .leadership(let ids):
                 var info = QueueInfo(vhost: "/", name: "orders")
                 info.type = "quorum"
                 info.leader = leader
                 info.members = names
-                return [QueueLeadership(info)]
-            case .queues: return Page<QueueInfo>(whole: [])
+                return .success(.leadership([QueueLeadership(info)], of: ids))
+            case .queues: return .failure(.notFound("the list"))
             default: return nil
             }
         }
     }
 
-    /// A core that has looked at a cluster through the first of two addresses until the tenth second.
-    private func core(_ cluster: Cluster) -> MonitorCore {
-        var core = MonitorCore(
-            addresses: ["a", "b"], interval: .seconds(1), visible: [.overview, .nodes, .timeline, .leadership],
-            queues: QueuePageRequest())
-        answer(&core, core.apply(.started, at: .zero), cluster, at: .zero)
-        answer(&core, core.apply(.command(.watch([Self.orders])), at: .zero), cluster, at: .zero)
-        look(&core, cluster, from: 1, to: 10)
-        return core
-    }
-
-    private func look(_ core: inout MonitorCore, _ cluster: Cluster, from: Int, to: Int) {
-        for second in from...to {
-            answer(&core, core.apply(.woken, at: .seconds(second)), cluster, at: .seconds(second))
-        }
-    }
-
-    private func answer(_ core: inout MonitorCore, _ actions: [Poller.Action], _ cluster: Cluster, at now: Duration) {
-        var open = actions.fetches
-        while !open.isEmpty {
-            let request = open.removeFirst()
-            if core.state.endpoint == cluster.deadAddress {
-                let error = EndpointError.unreachable(core.state.endpoint, reason: "connection refused")
-                open = core.apply(.finished(request.id, .failure(error)), at: now).fetches
-                continue
-            }
-            guard let answer = cluster.answer(request.resource) else { continue }
-            open += core.apply(.finished(request.id, .success(answer)), at: now).fetches
-        }
+    /// Looks at the usual cluster through the first of two addresses for ten seconds, and then at a changed one.
+    private func state(after cluster: Cluster) -> MonitorState {
+        var rig = MonitorRig(
+            EndpointCapabilities(product: .rabbitMQ, version: "3.10.8"), endpoints: 2,
+            visible: [.overview, .nodes, .timeline, .leadership])
+        rig.script = Cluster().answer
+        rig.run(until: 0)
+        rig.send(.watch([Self.orders]))
+        rig.run(until: 10)
+        #expect(rig.state.endpoint == "mq0" && rig.state.clusterLog.incidents.isEmpty)
+        rig.script = cluster.answer
+        // The first request that fails takes two seconds to do so.
+        rig.work = { _ in 2 }
+        rig.run(until: 11)
+        rig.work = { _ in 0 }
+        rig.run(until: 25)
+        return rig.state
     }
 
     @Test("a leader that dies with the node that was asked is a loss, seen through the next address")
     func leaderDies() throws {
-        var core = core(Cluster())
-        #expect(core.state.endpoint == "a" && core.state.clusterLog.incidents.isEmpty)
-        look(&core, Cluster(leader: "rabbit3", down: "rabbit1", deadAddress: "a"), from: 13, to: 25)
-        #expect(core.state.endpoint == "b")
-        let recording = core.state.clusterLog
+        let state = state(after: Cluster(leader: "rabbit3", down: "rabbit1", deadEndpoint: 0))
+        #expect(state.endpoint == "mq1")
+        let recording = state.clusterLog
         #expect(Set(recording.events.map(\.kind)) == [.leaderLost, .leaderElected, .nodeDown])
         #expect(recording.incidents.count == 1)
         // The loss may have happened at any time since the last look.
@@ -89,10 +74,10 @@ import WarrenManagementModel
 
     @Test("another address that names other nodes is another cluster: nothing of the first is kept")
     func otherCluster() {
-        var core = core(Cluster())
+
         let other = ["hare1", "hare2", "hare3"]
-        look(&core, Cluster(names: other, leader: "hare1", deadAddress: "a"), from: 13, to: 25)
-        #expect(core.state.clusterLog.nodes.map(\.name) == other)
-        #expect(core.state.clusterLog.incidents.isEmpty)
+        let state = state(after: Cluster(names: other, leader: "hare1", deadEndpoint: 0))
+        #expect(state.clusterLog.nodes.map(\.name) == other)
+        #expect(state.clusterLog.incidents.isEmpty)
     }
 }

@@ -5,62 +5,47 @@ import WarrenManagementModel
 
 /// A list whose stored value is the sum of all its answers.
 private let sums = PolledList<Int>(
-    "sums", isSupported: \.hasPolicies, fetch: { _, _ in 0 },
+    "sums", isSupported: \.hasPolicies, fetch: { _, _ in 1 },
     receive: { value, previous, _, _ in value += previous ?? 0 })
 
-/// Applies an event, and answers each request for the list with 1. Returns the vhosts of those requests.
-private func answer(
-    _ event: MonitorCore.Event, _ core: inout MonitorCore,
-    as capabilities: EndpointCapabilities = .embedded(version: "1")
-) -> [String?] {
-    var vhosts: [String?] = []
-    var open = core.apply(event, at: .zero).fetches
-    while let request = open.popLast() {
-        var result = Result<any Sendable, EndpointError>.failure(.notFound("another resource"))
-        if request.resource == .capabilities { result = .success(capabilities) }
-        if request.resource.demand == .whileVisible {
-            vhosts.append(request.query.parameters as? String)
-            result = .success(1)
-        }
-        open += core.apply(.finished(request.id, result), at: .zero).fetches
-    }
-    return vhosts
-}
-
-private func core(showing visible: Set<Resource>) -> MonitorCore {
-    MonitorCore(addresses: ["mq"], interval: .seconds(1), visible: visible, queues: QueuePageRequest())
+/// A monitor that shows a list, whose answers come from the list's own closure.
+private func rig(_ broker: EndpointCapabilities = .ownEngine, showing list: PolledList<Int>) async throws -> MonitorRig
+{
+    var rig = MonitorRig(broker, visible: [.list(list)])
+    let delivery = try await list.key.fetch(list.key, ScriptedEndpoint("mq"), nil)
+    rig.script = { query, _ in if case .declared = query { .success(.declared(delivery)) } else { nil } }
+    rig.run(until: 0)
+    return rig
 }
 
 @Test("a panel's list is polled only while it is shown, and each answer is compared with the previous one")
-func polledWhileShown() {
-    var core = core(showing: [.overview])
-    #expect(answer(.started, &core).isEmpty)
-    #expect(answer(.command(.show([.list(sums)])), &core) == [nil])
-    #expect(answer(.command(.refresh), &core) == [nil])
-    #expect(core.state[sums].value == 2)
-    #expect(answer(.command(.show([.overview])), &core).isEmpty)
-    #expect(answer(.command(.refresh), &core).isEmpty)
+func polledWhileShown() async throws {
+    var rig = try await rig(showing: sums)
+    rig.run(until: 1)
+    rig.send(.show([]))
+    rig.run(until: 60)
+    rig.send(.refresh)
+    #expect(rig.state[sums].value == 2)
 }
 
 @Test("a panel's list starts again when another vhost is chosen")
-func polledPerVhost() {
-    var core = core(showing: [.list(sums)])
-    #expect(answer(.started, &core) == [nil])
-    #expect(answer(.command(.list(QueuePageRequest(vhost: "shop"))), &core) == ["shop"])
-    #expect(core.state[sums].value == 1)
+func polledPerVhost() async throws {
+    var rig = try await rig(showing: sums)
+    #expect(rig.send(.list(QueuePageRequest(vhost: "shop"))).contains(.declared(sums.key, vhost: "shop")))
+    #expect(rig.state[sums].value == 1)
 }
 
 @Test("a costly list waits for its own interval, but not on a manual refresh")
-func costlyList() {
+func costlyList() async throws {
     let costly = PolledList<Int>("costly", minInterval: .seconds(60), fetch: { _, _ in 1 })
-    var core = core(showing: [.list(costly)])
-    #expect(answer(.started, &core, as: EndpointCapabilities(product: .rabbitMQ, version: "4.3.6")) == [nil])
-    #expect(core.state[costly].interval == .seconds(60))
-    #expect(answer(.command(.refresh), &core) == [nil])
+    var rig = try await rig(.rabbit, showing: costly)
+    rig.run(until: 61)
+    rig.send(.refresh)
+    #expect(rig.times(of: .declared(costly.key, vhost: nil)) == [0, 60, 61])
 }
 
 @Test("a list that the endpoint does not have is never requested")
-func unsupportedList() {
-    var core = core(showing: [.list(sums)])
-    #expect(answer(.started, &core, as: EndpointCapabilities(product: .other("x"), version: "1")).isEmpty)
+func unsupportedList() async throws {
+    let rig = try await rig(EndpointCapabilities(product: .other("x"), version: "1"), showing: sums)
+    #expect(rig.times(of: .declared(sums.key, vhost: nil)).isEmpty)
 }

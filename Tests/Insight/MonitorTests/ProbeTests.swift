@@ -14,7 +14,7 @@ private func core() -> MonitorCore {
         addresses: ["mq"], interval: .seconds(1), visible: [.overview, .leadership], queues: QueuePageRequest())
     _ = core.apply(.started, at: .zero)
     _ = core.apply(
-        .finished(0, .success(EndpointCapabilities(product: .rabbitMQ, version: "3.13.0"))), at: .zero)
+        .finished(0, .success(.capabilities(EndpointCapabilities(product: .rabbitMQ, version: "3.13.0")))), at: .zero)
     return core
 }
 

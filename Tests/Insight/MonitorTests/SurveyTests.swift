@@ -5,37 +5,60 @@ import WarrenManagementModel
 @testable import WarrenMonitor
 
 @Suite struct SurveyTests {
-    private var survey = Survey(DiagnosisOptions())
+    private var rig = MonitorRig(.rabbit, diagnosis: DiagnosisOptions())
 
-    /// How often a list is read in ten minutes of rounds that are five seconds apart.
-    private mutating func count(_ source: Source, replyTime: Duration = .zero, isAbsent: Bool = false) -> Int {
-        stride(from: 60, to: 660, by: 5).count { seconds in
-            guard survey.due(at: .seconds(seconds), tick: .seconds(5)).contains(source) else { return false }
-            survey.note(source, readAt: .seconds(seconds))
-            survey.finish(Survey.Round(replyTimes: [source: replyTime], absent: isAbsent ? [source] : []))
-            return true
-        }
-    }
-
-    @Test("a list is read less often the longer it takes, and seldom if the broker does not have it")
+    @Test("a list is read less often the more it costs the broker, and seldom if the broker does not have it")
     mutating func pace() {
-        let counts = [
-            count(.channels), count(.exchanges, replyTime: .milliseconds(400)), count(.shovels, isAbsent: true),
-        ]
-        #expect(counts == [60, 10, 2])
+        rig.work = { $0 == .exchanges(vhost: nil) ? 0.4 : 0 }
+        rig.run(until: 59)
+        let asked = rig.run(until: 659)
+        let lists: [Query] = [.channels(vhost: nil), .exchanges(vhost: nil), .survey(.shovels)]
+        #expect(lists.map { list in asked.count { $0 == list } } == [60, 10, 2])
     }
 
-    @Test("a list that a panel has just read is not read again")
+    @Test("the panels and the diagnosis share one list, from which a vhost, a filter and an order show at once")
     mutating func shared() {
-        survey.note(.queues, readAt: .seconds(60))
-        let due = survey.due(at: .seconds(65), tick: .seconds(5))
-        #expect(!due.contains(.queues) && due.contains(.channels))
+        rig.queues = [
+            QueueInfo("a", ready: 0), QueueInfo("b", in: "shop", ready: 0), QueueInfo("c", in: "shop", ready: 0),
+        ]
+        rig.run(until: 1)
+        rig.send(.list(QueuePageRequest(sort: .name, descending: true, vhost: "shop")))
+        #expect(rig.state.queues.value?.items.map(\.name) == ["c", "b"])
+        rig.send(.list(QueuePageRequest(nameFilter: "a")))
+        #expect(rig.state.queues.value?.items.map(\.name) == ["a"])
+        rig.run(until: 10)
+        #expect(rig.sent.filter { if case .queues = $0.query { true } else { false } }.map(\.at) == [0, 5, 10])
     }
 
-    @Test("one round reads the history of at most 40 queues, in the order of their urgency")
-    mutating func budget() {
-        let wanted = (0..<900).map { Request.queue(QueueID(vhost: "/", name: "q\($0)")) }
-        _ = survey.plan(wanted)
-        #expect(survey.requests == Array(wanted.prefix(40)))
+    @Test("a vhost that is not listed is asked for by its name, so that the broker says what is wrong")
+    mutating func unknownVhost() {
+        rig.run(until: 1)
+        let request = QueuePageRequest(vhost: "gone")
+        rig.fail(.queues(request), with: .notFound("vhost 'gone'"))
+        rig.send(.list(request))
+        #expect(rig.state.queues.value == nil && rig.state.queues.error == .notFound("vhost 'gone'"))
+    }
+
+    @Test(
+        "a console reads 160 suspects at once and then 40 with each refresh; a check reads them all",
+        arguments: [false, true])
+    func ration(isHurried: Bool) {
+        var options = DiagnosisOptions()
+        options.isHurried = isHurried
+        var rig = MonitorRig(.rabbit, diagnosis: options)
+        rig.queues = (0..<600).map { QueueInfo("q\($0)", ready: $0 % 2) }
+        let counts = [4.0, 9].map { rig.run(until: $0).count { if case .object = $0 { true } else { false } } }
+        #expect(counts == (isHurried ? [300, 0] : [160, 40]))
+        #expect(rig.state.problems.notChecked.contains { $0.isInProgress } == !isHurried)
+    }
+
+    @Test("one of many quiet queues is read as soon as it holds messages")
+    mutating func quietQueueWakes() {
+        rig.queues = (0..<600).map { QueueInfo("q\($0)", ready: 0) }
+        rig.run(until: 30)
+        #expect(rig.state.problems.notChecked.isEmpty && rig.state.problems.open.isEmpty)
+        rig.queues[599] = QueueInfo("q599", ready: 1_000)
+        rig.run(until: 40)
+        #expect(rig.state.problems.open.map(\.subject.name) == ["q599"])
     }
 }

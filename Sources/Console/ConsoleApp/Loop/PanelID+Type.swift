@@ -39,8 +39,8 @@ extension PanelID {
 
     var listing: Listing? { list?.listing }
 
-    /// What the monitor polls while the panel is open. The header and other panels show the first three too.
-    var resources: Set<Resource> { type.polls.union([.overview, .nodes, .queues]) }
+    /// What the monitor polls while the panel is open. Several panels show the queues too.
+    var resources: Set<Resource> { type.polls.union([.queues]) }
 
     /// Whether a recording has its data.
     var isRecorded: Bool {

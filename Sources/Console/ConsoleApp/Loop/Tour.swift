@@ -105,13 +105,20 @@ extension ConsoleState {
     /// How long a status message stands above the tour's line.
     private static let statusTime: Duration = .seconds(5)
 
-    /// The status message while it is on the screen. With a tour it takes a line from the panel, so it disappears after
-    /// a while.
+    /// The status message, until it expires.
     var shownStatus: StatusMessage? {
         // The border of a list has room only for the beginning of this error.
         if typedFilter != nil, let error = list.filterError { return StatusMessage(outcome: .failed, text: error) }
 
-        let isOver = tour != nil && status?.outcome != .pending && now - statusAt >= Self.statusTime
-        return isOver ? nil : status
+        return statusLifetime.map { now - statusAt >= $0 } == true ? nil : status
+    }
+
+    /// Nil for a message about something that still lasts.
+    private var statusLifetime: Duration? {
+        guard let status, status.outcome != .pending else { return nil }
+        // With a tour, the message takes a line from the panel.
+        guard tour == nil else { return Self.statusTime }
+        let isWelcome = status == settings.welcome?.status(self)
+        return isWelcome || !unknownResults.isEmpty ? nil : status.lifetime
     }
 }

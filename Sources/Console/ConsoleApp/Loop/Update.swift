@@ -36,7 +36,9 @@ extension ConsoleState {
         case .reread(let ticket, let result): effects += reread(ticket, result)
         case .contextOpened(let ticket, .success): effects += opened(ticket, failure: nil)
         case .contextOpened(let ticket, .failure(let error)): effects += opened(ticket, failure: error)
-        case .performed(let mutation, let result): effects += performed(mutation, result)
+        case .performed(let mutation, let result):
+            if mutation.kind == .purge, case .success = result { effects.append(.monitor(.purged(mutation.target))) }
+            effects += performed(mutation, result)
         case .verified(let mutation, let isDone): effects += verified(mutation, isDone: isDone)
         case .news(let news): effects += apply(news)
         case .interrupted(let moves): status = .interrupted(moves)

@@ -1,4 +1,4 @@
-/// The result of a change, or a note: shown above the footer until the next one.
+/// The result of a change, or a note: shown above the footer until the next one, or until it expires.
 package struct StatusMessage: Hashable, Sendable {
     /// How it ended.
     package enum Outcome: Hashable, Sendable {
@@ -19,6 +19,9 @@ package struct StatusMessage: Hashable, Sendable {
     package init(outcome: Outcome, text: String) { (self.outcome, self.text) = (outcome, text) }
 
     package static func note(_ text: String) -> StatusMessage { StatusMessage(outcome: .note, text: text) }
+
+    /// How long it is shown once its outcome is known. Bad news stays longer.
+    package var lifetime: Duration { outcome == .warning || outcome == .failed ? .seconds(120) : .seconds(20) }
 
     /// The text after the sign of the outcome.
     package var footnote: Footnote {

@@ -77,7 +77,7 @@ extension Form.Names {
 
     /// The loaded exchanges of a vhost; without one, of the vhost in the field "vhost".
     package static func exchanges(in vhost: String? = nil) -> Self {
-        Self(resources: [.list(.exchanges)]) { _, fields, monitor in
+        Self(resources: [.exchanges]) { _, fields, monitor in
             names(monitor.exchanges.value?.items.map(\.id), in: vhost, fields)
         }
     }

@@ -85,6 +85,16 @@ extension Double {
     /// These seconds in whole units: "45s", "12m".
     var asAge: String { Figures.wholeAge(.seconds(Swift.max(0, Swift.min(1e9, self + 0.5)))) }
 
+    /// These seconds as the period of a rate: "3m average".
+    var asAverage: String { "\(asAge) average" }
+
+    /// This growth per second as the whole messages in a minute, without a unit: "+30", "-1.2k", "0".
+    package var asGrowth: String {
+        let count = Int(Swift.min(abs(self) * Backlog.period, Double(QueueCounts.maxCount)).rounded())
+        guard count > 0 else { return "0" }
+        return (self > 0 ? "+" : "-") + Figures.count(count)
+    }
+
     /// This rate of messages: "2.5 messages/s".
     var messagesPerSecond: String { perSecond.replacing("/", with: " messages/") }
 

@@ -34,9 +34,12 @@ enum Convention: Sendable {
     /// Whether a name follows this convention, in upper or lower case.
     func matches(_ name: String) -> Bool {
         let name = name.lowercased()
-        let words = name.split { !$0.isLetter }
+        // Bytes are split many times faster than characters. Those beyond ASCII count as letters.
+        let words = name.utf8.split { $0 < 128 && !(UInt8(ascii: "a")...UInt8(ascii: "z")).contains($0) }.map {
+            String(decoding: $0, as: UTF8.self)
+        }
         return Self.table.contains { convention, match, texts in
-            convention == self && texts.contains { match == .prefix ? name.hasPrefix($0) : words.contains($0[...]) }
+            convention == self && texts.contains { match == .prefix ? name.hasPrefix($0) : words.contains($0) }
         }
     }
 }

@@ -17,7 +17,7 @@ extension Facts {
 
     /// The queue that a forwarder consumes; nil if it is not known to be on this broker.
     func source(of forwarder: Forwarder) -> QueueFacts? {
-        observed.queues.keys.first(where: forwarder.consumes).flatMap(queue)
+        observed.queues.ids.first(where: forwarder.consumes).flatMap(queue)
     }
 }
 

@@ -45,6 +45,17 @@ final class Facts {
     /// Whether a list was read, and its last reading did not fail.
     func has(_ source: Source) -> Bool { observed.readAt[source] != nil && observed.failures[source] == nil }
 
+    /// Whether the first lists that a rule needs have arrived. What a queue is for depends on its bindings and its
+    /// consumers, so that without them a dead-letter queue would seem to be abandoned.
+    func canApply(_ kind: Problem.Kind) -> Bool {
+        guard !kind.isOfCluster, kind != .queueDown else { return true }
+        let needs = kind.rule.needs
+        let context: [Source] =
+            needs.contains(.queues)
+            ? [.overview, .settings, .policies, .exchanges, .bindings, .connections, .consumers, .channels] : []
+        return !(needs + context).contains(where: observed.isAwaited)
+    }
+
     // MARK: Queues
 
     func queue(_ id: QueueID) -> QueueFacts? {
@@ -54,23 +65,30 @@ final class Facts {
     }
 
     /// The queues that hold messages or have had traffic, by name. Streams and the queues of Warren's tails are left out.
-    lazy var queues: [QueueFacts] = observed.queues.filter { id, record in
-        record.type != .stream && !id.name.hasPrefix("warren.") && record.rules != nil
-            && (record.history.rows.count > 1 || record.history.last?.total ?? 0 > 0)
-    }.keys.sorted().compactMap(queue)
+    lazy var queues: [QueueFacts] = observed.queues.records.filter(isJudged).keys.sorted().compactMap(queue)
+
+    private func isJudged(_ id: QueueID, _ record: QueueRecord) -> Bool {
+        guard record.type != .stream, !id.name.hasPrefix("warren."), record.rules != nil else { return false }
+        if record.consumerCount ?? 0 == 0, awaitsRouting { return false }
+        return record.history.rows.count > 1 || record.history.last?.total ?? 0 > 0
+    }
+
+    /// Whether a list may still come that tells what a queue without consumers is for.
+    private lazy var awaitsRouting = [Source.policies, .exchanges, .bindings].contains {
+        observed.readAt[$0] == nil && observed.failures[$0] == nil
+    }
 
     /// Nil unless exchanges and bindings are known.
     lazy var routing: RoutingTable? =
         has(.exchanges) && has(.bindings)
         ? RoutingTable(
-            queues: Array(observed.queues.keys), exchanges: observed.exchanges.values.map(\.info),
+            queues: observed.queues.ids, exchanges: observed.exchanges.values.map(\.info),
             bindings: observed.bindings,
             policies: PolicyIndex(observed.policies, on: observed.capabilities)) : nil
 
     lazy var deadLetterSources: [QueueID: [QueueFacts]] = {
-        let sources = observed.queues.filter { $0.value.rules?.deadLetterExchange != nil }.keys.sorted().compactMap(
-            queue)
-        return sources.reduce(into: [:]) { found, source in
+        let ids = observed.queues.records.filter { $0.value.rules?.deadLetterExchange != nil }.keys
+        return ids.sorted().compactMap(queue).reduce(into: [:]) { found, source in
             for target in source.deadLetterTargets { found[target.id, default: []].append(source) }
         }
     }()
@@ -81,6 +99,8 @@ final class Facts {
     lazy var suspects = Request.suspects(self)
 
     // MARK: Clients
+
+    lazy var clientQuestions = Request.aboutClients(self)
 
     /// The channels of each virtual host, by name.
     lazy var channelsByVhost = Dictionary(

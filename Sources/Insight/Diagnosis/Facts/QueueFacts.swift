@@ -34,9 +34,17 @@ final class QueueFacts {
     let rules: QueueRules
     let latest: Sample
     unowned let facts: Facts
+    private let backlog: Backlog?
 
     init(_ id: QueueID, _ record: QueueRecord, _ facts: Facts) {
-        (self.id, self.record, self.facts, latest) = (id, record, facts, record.latest ?? Sample(nil))
+        self.id = id
+        self.record = record
+        self.facts = facts
+        let backlog = facts.observed.backlogs[id]
+        var latest = record.latest ?? Sample(nil)
+        if let backlog { latest.setLevels(ready: backlog.ready, unacked: backlog.unacknowledged, total: backlog.total) }
+        self.backlog = backlog
+        self.latest = latest
         rules = record.rules ?? QueueRules(type: nil, arguments: [:], policy: [:])
     }
 
@@ -48,6 +56,9 @@ final class QueueFacts {
     lazy var published = history.map(\.published)
     lazy var delivered = history.map(\.delivered)
     lazy var settled = history.map(\.settled)
+
+    /// The change of its ready messages per second over the last minute.
+    lazy var growth = backlog?.growth ?? ready.rate(over: Backlog.period)
 
     var isServing: Bool { record.info?.isServing != false }
 
@@ -193,6 +204,12 @@ final class QueueFacts {
         return policy?.name == applied ? nil : policy?.name
     }
 
+    /// Whether it has appeared since the exchanges or the bindings were read.
+    private var isNewerThanRouting: Bool {
+        let routedAt = min(facts.observed.readAt[.bindings] ?? 0, facts.observed.readAt[.exchanges] ?? 0)
+        return record.firstSeen != facts.observed.queues.firstListedAt && routedAt < record.firstSeen - 1
+    }
+
     /// What becomes of a message that the queue dead-letters.
     lazy var deadLetterFate: DeadLetterFate = {
         guard let exchange = rules.deadLetterExchange else {
@@ -201,7 +218,7 @@ final class QueueFacts {
         // Such a queue keeps its dead letters until they can be routed.
         guard !(rules.wantsAtLeastOnce && rules.refusesWhenFull), let routing = facts.routing,
             let routes = deadLetterRoutes,
-            min(facts.observed.readAt[.bindings] ?? 0, facts.observed.readAt[.exchanges] ?? 0) >= record.firstSeen - 1
+            !isNewerThanRouting
         else { return .kept(in: deadLetterTargets.map(\.id.name)) }
         guard routing.hasExchange(ObjectID(vhost: id.vhost, name: exchange)) else { return .missingExchange(exchange) }
         let unrouted = routes.filter { $0.queues == [] && !$0.route.passesPlugin }
@@ -256,16 +273,11 @@ final class QueueFacts {
 
     /// When it will reach its limit if it goes on growing as it has; nil if it will not.
     var forecast: Forecast? {
-        let growth = ready.rate(over: facts.patience)
-        guard growth > 0, reachedLimit == nil else { return nil }
-        var limits =
-            rules.maxLength.map { [(QueueLimit.messages($0), Double($0 - latest.ready - latest.keptBack))] } ?? []
-        if let most = rules.maxBytes, let bytes = record.info?.messageBytesReady, bytes > 0 {
-            limits.append((.bytes(most), Double(latest.ready) * (Double(most) / Double(bytes) - 1)))
-        }
-        // No rate lasts for days.
-        guard let (limit, room) = limits.min(by: { $0.1 < $1.1 }), room / growth < 86_400 else { return nil }
-        return Forecast(
-            limit: limit, seconds: max(0, room / growth), refuses: rules.refusesWhenFull, fate: deadLetterFate)
+        let readyBytes = backlog?.readyBytes ?? record.info?.messageBytesReady
+        guard reachedLimit == nil,
+            let room = Headroom(rules, ready: latest.ready, keptBack: latest.keptBack, readyBytes: readyBytes),
+            let seconds = room.seconds(growingBy: growth)
+        else { return nil }
+        return Forecast(limit: room.limit, seconds: seconds, refuses: rules.refusesWhenFull, fate: deadLetterFate)
     }
 }

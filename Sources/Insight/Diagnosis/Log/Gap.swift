@@ -9,6 +9,12 @@ package enum Gap: Hashable, Sendable, Codable {
     /// The first answers have not all arrived.
     case notRead
     case failed(Source, reason: String)
+    /// The broker has not sent these lists in time.
+    case overdue([Source])
+    /// Requests for single queues or clients have failed lately.
+    case detailsFailed(reason: String)
+    /// Some clients may have a problem, and are still to be read one by one.
+    case clientsUnread
     /// The nodes are listed without their alarms.
     case alarmsUnknown
     /// No recent answer tells the state of these nodes.
@@ -29,8 +35,16 @@ package enum Gap: Hashable, Sendable, Codable {
     /// The default exchange counts messages as dropped that may be direct replies.
     case directReplies(vhosts: [String])
 
-    /// Whether it closes by itself within seconds.
+    /// Whether it closes as soon as the broker has answered.
     package var isInProgress: Bool {
+        switch self {
+        case .notRead, .suspectsUnread, .clientsUnread, .overdue: true
+        default: false
+        }
+    }
+
+    /// Whether it only means that the first answers about the queues are on their way.
+    var isOfFirstLook: Bool {
         switch self {
         case .notRead, .suspectsUnread: true
         default: false
@@ -50,6 +64,9 @@ package enum Gap: Hashable, Sendable, Codable {
         switch self {
         case .notRead: "queues and clients"
         case .failed(let source, _): source.rawValue
+        case .overdue(let sources): sources.map(\.rawValue).listed
+        case .detailsFailed: "some queues or clients"
+        case .clientsUnread: "some clients"
         case .alarmsUnknown: "alarms"
         case .nodesUnknown(let names): names.listed
         case .linksUnknown: "the links between the nodes"
@@ -66,11 +83,13 @@ package enum Gap: Hashable, Sendable, Codable {
     package var reason: String {
         switch self {
         case .notRead: "they have not been read yet"
-        case .failed(_, let reason): reason
+        case .failed(_, let reason), .detailsFailed(let reason): reason
+        case .overdue: "the broker has not answered in time"
+        case .clientsUnread: "they are still being observed"
         case .alarmsUnknown: "the broker does not report them"
         case .nodesUnknown: "no recent response shows whether they are running"
         case .linksUnknown: "the broker is waiting for an unidentified node"
-        case .statisticsOff: "the broker's message statistics are switched off"
+        case .statisticsOff: "the broker's message statistics are switched off or failing"
         case .closedVhosts: "the user has no permission there"
         case .directReplies: "before 4.2, RabbitMQ counts direct replies as unroutable too"
         case .otherUsersClients: "the user lacks the monitoring tag"
@@ -88,7 +107,9 @@ package enum Gap: Hashable, Sendable, Codable {
         case .suspectsUnread(let queues): queues[vhost].map { .suspectsUnread([vhost: $0]) }
         case .observedBriefly(let queues): queues[vhost].map { .observedBriefly([vhost: $0]) }
         case .deliveriesNotCounted(let queues): queues[vhost].map { .deliveriesNotCounted([vhost: $0]) }
-        case .notRead, .failed, .alarmsUnknown, .nodesUnknown, .linksUnknown, .statisticsOff, .otherUsersClients: self
+        case .notRead, .failed, .alarmsUnknown, .nodesUnknown, .linksUnknown, .statisticsOff, .otherUsersClients,
+            .overdue, .detailsFailed, .clientsUnread:
+            self
         }
     }
 
@@ -100,8 +121,11 @@ package enum Gap: Hashable, Sendable, Codable {
         let unknown = observed.nodes.filter { $0.state == .unknown }.map(\.name)
         if !unknown.isEmpty { gaps.append(.nodesUnknown(unknown)) }
         if observed.nodes.contains(where: { $0.isWaiting == true }) { gaps.append(.linksUnknown) }
-        let needed = Source.allCases.filter { observed.isScreened || $0 != .settings }
-        if needed.contains(where: { observed.readAt[$0] == nil && observed.failures[$0] == nil }) {
+        if !observed.overdue.isEmpty { gaps.append(.overdue(observed.overdue)) }
+        if let failure = observed.detailFailure, facts.now - failure.at < facts.windows[3] {
+            gaps.append(.detailsFailed(reason: failure.reason))
+        }
+        if Source.allCases.contains(where: observed.isAwaited) {
             return [.notRead] + gaps
         }
         if observed.failures[.nodes] == nil, observed.nodes.contains(where: { $0.state.isServing && $0.alarms == nil })
@@ -114,6 +138,9 @@ package enum Gap: Hashable, Sendable, Codable {
         if observed.broker?.seesAllClients == false { gaps.append(.otherUsersClients) }
         let unread = facts.suspects.filter { $0.isFirst && $0.isUrgent }
         if !unread.isEmpty { gaps.append(.suspectsUnread(Queues(unread.map(\.id)))) }
+        if facts.clientQuestions.contains(where: \.isUrgent) || Unroutable.awaitsExchanges(facts) {
+            gaps.append(.clientsUnread)
+        }
         let young = facts.queues.filter { queue in
             queue.role == .work && queue.history.span < 3 * facts.patience && !facts.troubled.contains(queue.object)
                 && (queue.record.hasPast || observed.broker?.isRabbitMQ != true)

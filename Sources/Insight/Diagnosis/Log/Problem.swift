@@ -16,6 +16,15 @@ package struct Problem: Sendable {
         }
     }
 
+    /// Whether the words of a problem describe the present.
+    package enum Freshness: String, Sendable, Codable {
+        case current
+        /// The lists that show it could not be read lately, so it may have ended or become worse.
+        case stale
+        /// The newest readings no longer show it. It ends unless it comes back soon.
+        case clearing
+    }
+
     /// What makes two problems the same, while their figures change.
     package struct Key: Hashable, Sendable, Codable {
         /// The rule that has found it.
@@ -44,6 +53,7 @@ package struct Problem: Sendable {
     package internal(set) var foundAt: Seconds
     /// When its rule last found it.
     package internal(set) var seenAt: Seconds
+    package internal(set) var freshness = Freshness.current
     /// Nil while it lasts.
     package internal(set) var end: Seconds?
     /// Whether it has ended only because its subject now has another problem.
@@ -52,6 +62,15 @@ package struct Problem: Sendable {
     package internal(set) var hasLostQueue = false
     /// The figure that shows it best. A recording has none.
     package internal(set) var chart: Chart?
+
+    /// What is wrong, marked if its figures are no longer current: "stale: no consumer: 12 ready".
+    package var summary: String {
+        switch freshness {
+        case .current: cause.summary
+        case .stale: "stale: " + cause.summary
+        case .clearing: "until just now: " + cause.summary
+        }
+    }
 
     /// Short for `key.kind`.
     package var kind: Kind { key.kind }
@@ -74,7 +93,7 @@ package struct Chart: Sendable {
     /// What ``values`` are.
     package let figure: Figure
     /// At equal distances, the oldest first. A counter is given as its rate per second.
-    package let values: [Double]
+    package private(set) var values: [Double]
     /// The times of the first and the last value.
     package let start, end: Seconds
 
@@ -86,6 +105,12 @@ package struct Chart: Sendable {
         let isCounter = [.acks, .publishes, .redeliveries, .unroutable, .losses].contains(figure)
         values = isCounter ? zip(levels, levels.dropFirst()).map { max(0, $1 - $0) / step } : levels
         (self.figure, start, end) = (figure, timeline.end - step * Seconds(values.count - 1), timeline.end)
+    }
+
+    /// Makes a queue's newest sample the last value.
+    mutating func end(with backlog: Backlog) {
+        let newest: [Figure: Int?] = [.ready: backlog.ready, .unacked: backlog.unacknowledged]
+        if case let count?? = newest[figure], !values.isEmpty { values[values.count - 1] = Double(count) }
     }
 }
 
@@ -172,6 +197,8 @@ extension Problem: Codable {
         let outlook: String?
         let remedies: [Remedy]
         let clients: [Client]
+        /// Missing in files from before version 0.4.
+        let freshness: Freshness?
     }
 
     /// The result has no chart, and has not ended.
@@ -179,7 +206,8 @@ extension Problem: Codable {
         let record = try Record(from: decoder)
         self.init(
             key: record.key, severity: record.severity, objects: record.objects, cause: record, parent: record.parent,
-            begin: record.begin, isBeginKnown: record.isBeginKnown, foundAt: record.foundAt, seenAt: record.seenAt)
+            begin: record.begin, isBeginKnown: record.isBeginKnown, foundAt: record.foundAt, seenAt: record.seenAt,
+            freshness: record.freshness ?? .current)
     }
 
     /// Writes the words of its cause, and no chart.
@@ -188,7 +216,7 @@ extension Problem: Codable {
             key: key, severity: severity, objects: objects, parent: parent, begin: begin, foundAt: foundAt,
             seenAt: seenAt,
             isBeginKnown: isBeginKnown, summary: cause.summary, evidence: cause.evidence, outlook: cause.outlook,
-            remedies: cause.remedies, clients: cause.clients
+            remedies: cause.remedies, clients: cause.clients, freshness: freshness
         ).encode(to: encoder)
     }
 }

@@ -51,15 +51,18 @@ package struct ProblemLog: Sendable, Codable {
             problem.isSuperseded =
                 problem.subject == .broker ? kinds.contains(problem.kind) : subjects.contains(problem.subject)
             guard problem.isSuperseded || hasEnded(problem, facts) else {
+                problem.freshness = problem.kind.isOfCluster ? .stale : .clearing
                 open.append(problem)
                 continue
             }
+            problem.freshness = .current
             problem.end = problem.kind.isOfCluster ? now : problem.seenAt
             problem.hasLostQueue =
                 problem.kind == .queueDown && !facts.observed.isScreened
                 && facts.observed.queues[problem.subject.id] == nil
             ended = ended.suffix(Self.maxEnded - 1) + [problem]
         }
+        for index in open.indices where open[index].lacksFreshData(facts.observed) { open[index].freshness = .stale }
         let order = Dictionary(uniqueKeysWithValues: zip(Problem.Kind.allCases, 0...))
         open.sort { (order[$0.kind] ?? 0, $0.subject.id) < (order[$1.kind] ?? 0, $1.subject.id) }
         link(slack: facts.patience / 2)
@@ -71,7 +74,7 @@ package struct ProblemLog: Sendable, Codable {
             })
         uncounted = UncountedTraffic.all(facts)
         uncountedProtocols = UncountedTraffic.protocols(facts)
-        hasLooked = hasLooked || !notChecked.contains { $0.isInProgress }
+        hasLooked = hasLooked || !notChecked.contains { $0.isOfFirstLook }
         if !wasQuiet || !open.isEmpty || old != (notChecked, roles, uncounted, uncountedProtocols, hasLooked) {
             revision += 1
         }
@@ -113,6 +116,14 @@ package struct ProblemLog: Sendable, Codable {
 }
 
 extension Problem {
+    /// The nodes are asked one by one, so that their state is known without any list.
+    fileprivate func lacksFreshData(_ observed: Observations) -> Bool {
+        guard !kind.isOfCluster || kind == .alarm else { return false }
+        let sources =
+            kind == .alarm ? [Source.nodes].filter(observed.overdue.contains) : kind.rule.needs.filter(observed.isStale)
+        return observed.contactFailure != nil || !sources.isEmpty
+    }
+
     fileprivate init(_ finding: Finding, continuing old: Problem?, _ facts: Facts) {
         // Information that turns into an alarm is news.
         let old = old?.severity == .info && finding.severity > .info ? nil : old
@@ -126,5 +137,7 @@ extension Problem {
                 ?? (begin > min(knownFrom, facts.observed.startedAt ?? .infinity) + facts.lag),
             foundAt: old?.foundAt ?? facts.now, seenAt: facts.now,
             chart: finding.severity > .info ? finding.chart.flatMap(Chart.init) : nil)
+        guard subject.type == .queue, let shown = facts.observed.backlogs[subject.id] else { return }
+        chart?.end(with: shown)
     }
 }

@@ -68,7 +68,7 @@ package struct UncountedTraffic: Hashable, Sendable, Codable {
         for shovel in facts.observed.shovels.values.map(\.forwarder) where shovel.destinationProtocol == "local" {
             add(.unknown, into: facts.targets(of: shovel) ?? [])
         }
-        for (id, record) in facts.observed.queues {
+        for (id, record) in facts.observed.queues.records {
             if record.type == .stream, vhostsByProtocol.stream.contains(id.vhost) {
                 found[id] = UncountedTraffic(incoming: .unknown, outgoing: .unknown)
             } else if let others = record.consumers?.count(where: { !$0.isCounted }), others > 0 {

@@ -26,6 +26,8 @@ struct Observations: Sendable {
     /// When each list was last read, and why the last attempt failed.
     private(set) var readAt: [Source: Seconds] = [:]
     private(set) var failures: [Source: String] = [:]
+    private(set) var overdue: [Source] = []
+    private(set) var detailFailure: (reason: String, at: Seconds)?
     private(set) var startedAt: Seconds?
 
     private(set) var nodes: [NodeReport] = []
@@ -33,11 +35,8 @@ struct Observations: Sendable {
     private(set) var overview: Overview?
     private(set) var connectionsCreated = Timeline<Int>()
     private(set) var vhosts: [ExactName: Tracked<VhostInfo>] = [:]
-    private(set) var queues: [QueueID: QueueRecord] = [:]
-    /// Whether there are so many queues that only the suspects among them are read.
-    private(set) var isScreened = false
-    /// How many queues with generated names there are, by their vhost and the pattern of their names.
-    private(set) var families: [ObjectID: Timeline<Int>] = [:]
+    private(set) var queues = QueueTable()
+    private(set) var backlogs: [QueueID: Backlog] = [:]
     private(set) var exchanges: [ObjectID: Tracked<ExchangeInfo>] = [:]
     private(set) var bindings: [BindingInfo] = []
     private(set) var policies: [PolicyInfo] = []
@@ -66,33 +65,29 @@ struct Observations: Sendable {
         case .contact(let failure): contactFailure = failure
         case .failed(let source, let reason): failures[source] = reason
         case .nodes(let list): (nodes, alarmed) = (list, list.contains { $0.alarms != nil } ? [] : alarmed)
+        case .overdue(let sources): overdue = sources
+        case .detailFailed(let reason): detailFailure = (reason, now)
         case .alarms(let list): alarmed = list
         case .overview(let overview):
+            // Without statistics the counters were missing, which would look as if they had stood still.
+            if self.overview?.statisticsDisabled == true, overview.statisticsDisabled != true {
+                queues.forgetHistories()
+            }
             self.overview = overview
             if let created = overview.connectionsCreated {
                 connectionsCreated.append(Optional(created.value).asCount, at: now)
             }
         case .vhosts(let list): record(list, at: now)
-        case .queues(let list):
-            recordQueues(list, id: \.id, at: now) { $0.record($1, at: now) }
-            isScreened = false
-        case .counts(let entries):
-            recordQueues(entries, id: \.id, at: now) { $0.record($1, at: now) }
-            isScreened = true
-        case .settings(let list):
-            let index = PolicyIndex(policies, on: capabilities)
-            for queue in list { queues[queue.id]?.record(settings: index.applied(to: queue)) }
+        case .queues(let list): queues.record(list, at: now)
+        case .counts(let entries): queues.record(entries, at: now)
+        case .settings(let list): queues.record(list, policies: PolicyIndex(policies, on: capabilities))
+        case .backlogs(let list): backlogs = Dictionary(list.map { ($0.id, $0) }) { first, _ in first }
         case .exchanges(let list): record(list, at: now)
         case .bindings(let list): bindings = list.filter { !$0.source.isEmpty }
-        case .policies(let list): policies = list
-        case .consumers(let list):
-            let byQueue = Dictionary(grouping: list, by: \.queue)
-            for index in queues.values.indices {
-                let listed = byQueue[queues.keys[index]]
-                if listed != nil || queues.values[index].consumers != nil {
-                    queues.values[index].record(listed ?? [], at: now)
-                }
-            }
+        case .policies(let list):
+            if list != policies { queues.record(PolicyIndex(list, on: capabilities)) }
+            policies = list
+        case .consumers(let list): queues.record(list, at: now)
         case .channels(let list): record(list, at: now)
         case .connections(let list): record(list, at: now)
         case .limits(let vhosts, let users): limits = (vhosts, users)
@@ -127,7 +122,7 @@ struct Observations: Sendable {
                 key: { [$0.queue.vhost, $0.queue.name, $0.connection?.name ?? "", $0.reference ?? ""] },
                 new: { ($0, Timeline()) }
             ) { $0.confirmed.append($1.confirmed.asCount, at: now) }
-        case .queue(let queue, let past): queues[queue.id]?.record(alone: queue, past: past, at: now)
+        case .queue(let queue, let past): queues.record(queue.id, alone: queue, past: past, at: now)
         case .channelPast(let name, let past): record(past, ofChannel: name, at: now)
         case .vhostPast(let name, let past):
             vhosts[name.exact]?.history.prepend(past, at: now) { $0.setLevels(ready: 0, unacked: 0, total: 0) }
@@ -140,7 +135,7 @@ struct Observations: Sendable {
             connections[name] = connection
         case .unanswered(let request):
             switch request {
-            case .queue(let id): queues[id]?.record(alone: nil, past: nil, at: now)
+            case .queue(let id): queues.record(id, alone: nil, past: nil, at: now)
             case .channelPast(let name): channels[name]?.hasPast = true
             case .vhostPast(let name): vhosts[name.exact]?.hasPast = true
             case .userConnections(let user): turnover[user.exact, default: Turnover()].record([], at: now)
@@ -148,6 +143,17 @@ struct Observations: Sendable {
             }
         }
     }
+
+    var isScreened: Bool { queues.isScreened }
+
+    /// Whether the first answer for a list is still expected.
+    func isAwaited(_ source: Source) -> Bool {
+        guard source != .settings || isScreened else { return false }
+        return readAt[source] == nil && !isStale(source)
+    }
+
+    /// Whether the last attempt to read a list has failed, or is overdue.
+    func isStale(_ source: Source) -> Bool { failures[source] != nil || overdue.contains(source) }
 
     var capabilities: EndpointCapabilities {
         broker?.capabilities ?? EndpointCapabilities(product: .warren, version: "")
@@ -158,30 +164,13 @@ struct Observations: Sendable {
         _ table: inout [Key: Value], by list: [Item], key: (Item) -> Key, new: (Item) -> Value,
         update: (inout Value, Item) -> Void
     ) {
-        var old = exchange(&table, with: [:])
-        table.reserveCapacity(list.count)
+        var listed = Set<Key>(minimumCapacity: list.count)
         for item in list {
             let key = key(item)
-            guard table[key] == nil else { continue }
-            var value = old.removeValue(forKey: key) ?? new(item)
-            update(&value, item)
-            table[key] = value
+            if listed.insert(key).inserted { update(&table[key, default: new(item)], item) }
         }
-    }
-
-    private mutating func recordQueues<Item>(
-        _ list: [Item], id: (Item) -> QueueID, at now: Seconds, update: (inout QueueRecord, Item) -> Void
-    ) {
-        Self.replace(&queues, by: list, key: id, new: { _ in QueueRecord(at: now) }, update: update)
-        var sizes: [ObjectID: Int] = [:]
-        for id in queues.keys {
-            if let family = NamePattern(id.name) {
-                sizes[ObjectID(vhost: id.vhost, name: family.text), default: 0] += 1
-            }
-        }
-        Self.replace(&families, by: sizes.filter { $0.value > 1 }.map { $0 }, key: \.key, new: { _ in Timeline() }) {
-            $0.append($1.value, at: now)
-        }
+        guard table.count > listed.count else { return }
+        for key in table.keys.filter({ !listed.contains($0) }) { table[key] = nil }
     }
 
     private mutating func record(_ list: [VhostInfo], at now: Seconds) {

@@ -55,13 +55,32 @@ struct QueueRecord: Sendable {
         return sample
     }
 
+    /// Whether its counts and its settings give no rule a reason to look at it.
+    var isQuiet: Bool {
+        guard let entry = screening?.entry, latest?.total ?? 0 == 0, entry.delivered.asCount <= entry.settled.asCount
+        else { return false }
+        return !isListedAsDown && type != .stream && uncountedAt == nil && rules?.deadLetterExchange == nil
+    }
+
+    mutating func forgetHistory() {
+        history = Timeline()
+        hasPast = false
+        askedAt = nil
+    }
+
+    /// Its row in a list of all queues with their statistics.
+    mutating func record(listed queue: QueueInfo, at now: Seconds) {
+        screening = nil
+        record(queue, at: now)
+    }
+
     mutating func record(settings queue: QueueInfo) {
         isListedAsDown = !queue.isServing
         if queue.effectivePolicyDefinition != nil || rules == nil { rules = QueueRules(queue) }
         (type, isExclusive, isAutoDelete) = (queue.type, queue.exclusive == true, queue.autoDelete == true)
     }
 
-    mutating func record(_ queue: QueueInfo, at now: Seconds) {
+    private mutating func record(_ queue: QueueInfo, at now: Seconds) {
         record(settings: queue)
         (info, readAt, owner) = (queue, now, queue.owner?.name ?? owner)
         if let sample = Sample(queue) { history.record(sample, at: now) }

@@ -15,7 +15,9 @@ package enum Reading: Sendable, Codable {
     /// The counts of all queues, where ``queues(_:)`` would cost too much. They only tell which queues to read one by one.
     case counts([QueueCounts.Entry])
     /// All queues without statistics, beside ``counts(_:)``.
-    case settings([QueueInfo])
+    case settings([QueueOutline])
+    /// The figures of the queues as the screen shows them. They replace those of the previous such reading.
+    case backlogs([Backlog])
     case exchanges([ExchangeInfo])
     case bindings([BindingInfo])
     case policies([PolicyInfo])
@@ -29,6 +31,8 @@ package enum Reading: Sendable, Codable {
     case streamPublishers([StreamPublisher])
     /// A list could not be read. The text says why, and what to do about it.
     case failed(Source, reason: String)
+    /// All lists that the broker should have sent by now, and has not.
+    case overdue([Source])
 
     /// The answers to a ``Request``. `past` is nil if the broker keeps no samples.
     case queue(QueueInfo, past: KeptCounters?)
@@ -38,6 +42,8 @@ package enum Reading: Sendable, Codable {
     case links(connection: String, [Link])
     /// The broker refused a request, or its object is gone.
     case unanswered(Request)
+    /// A request for a single object has failed, although the object may exist.
+    case detailFailed(reason: String)
 
     /// The list that it has; nil for any other reading.
     package var source: Source? {
@@ -59,7 +65,7 @@ package enum Reading: Sendable, Codable {
         case .streamReaders: .streamReaders
         case .streamPublishers: .streamPublishers
         case .broker, .contact, .alarms, .failed, .queue, .channelPast, .vhostPast, .userConnections, .links,
-            .unanswered:
+            .unanswered, .backlogs, .overdue, .detailFailed:
             nil
         }
     }

@@ -21,26 +21,52 @@ package enum Request: Hashable, Sendable, Codable {
         var isUrgent: Bool { rank < Request.idleRank }
     }
 
+    /// A request about a client, which may be repeated.
+    struct ClientQuestion {
+        let request: Request
+        /// Whether a verdict must wait for it.
+        var isUrgent = true
+        var dueAt = -Seconds.infinity
+    }
+
+    /// Whether it is asked again and again, to follow a client over time.
+    package var isRepeated: Bool {
+        switch self {
+        case .queue, .channelPast, .vhostPast: false
+        case .userConnections, .links: true
+        }
+    }
+
+    /// Two looks at a client that are closer than this would show the same.
+    private static let lookSpacing: Seconds = 2.5
+    /// So many looks at a user's connections show whether any of them come and go.
+    private static let minLooks = 3
+    /// If some do, so many looks show whether that is a habit.
+    private static let decisiveLooks = 6
+    /// Of the clients that have been judged already, at most this many are asked about again at a time.
+    private static let maxFollowedClients = 50
     /// The rank of a queue that holds nothing, and only may have lost its publisher.
     private static let idleRank = 4
-    /// At most this many users and AMQP 1.0 connections are asked for in one round.
-    private static let maxClients = 50
 
     static func all(_ facts: Facts) -> [Request] {
         let suspects = facts.suspects.sorted { ($0.rank, $0.id) < ($1.rank, $1.id) }
         let (first, later) = (suspects.prefix { $0.rank < 2 }, suspects.drop { $0.rank < 2 })
-        guard facts.observed.broker?.isRabbitMQ == true else { return suspects.map { .queue($0.id) } }
-        return users(facts) + first.map { .queue($0.id) } + channels(facts) + links(facts) + vhosts(facts)
-            + later.map { .queue($0.id) }
+        let due = facts.clientQuestions.filter { $0.dueAt <= facts.now }.sorted { $0.dueAt < $1.dueAt }
+        let clients = due.filter(\.isUrgent) + due.filter { !$0.isUrgent }.prefix(maxFollowedClients)
+        return first.map { .queue($0.id) } + clients.map(\.request) + later.map { .queue($0.id) }
+    }
+
+    static func aboutClients(_ facts: Facts) -> [ClientQuestion] {
+        guard facts.observed.broker?.isRabbitMQ == true else { return [] }
+        return (channels(facts) + vhosts(facts)).map { ClientQuestion(request: $0) } + links(facts) + users(facts)
     }
 
     static func suspects(_ facts: Facts) -> [Suspect] {
         let observed = facts.observed
-        guard
-            observed.isScreened
-                ? observed.readAt[.settings] != nil : observed.broker?.isRabbitMQ == true && facts.hasCounters
-        else { return owners(facts) }
-        return observed.queues.compactMap { id, record in
+        let canScreen = observed.readAt[.settings] != nil && observed.overview?.statisticsDisabled != true
+        let keepsSamples = observed.broker?.isRabbitMQ == true && facts.hasCounters
+        guard observed.isScreened ? canScreen : keepsSamples else { return owners(facts) }
+        return observed.queues.records.compactMap { id, record in
             guard record.type != .stream else { return nil }
             let rank = observed.isScreened ? rank(screened: id, record, facts) : rank(record, facts)
             return rank.map { Suspect(id: id, rank: $0, isFirst: record.askedAt == nil) }
@@ -116,28 +142,31 @@ package enum Request: Hashable, Sendable, Codable {
     }
 
     /// While connections are being opened, the users are asked in turn, and those with short-lived ones every time.
-    private static func users(_ facts: Facts) -> [Request] {
+    private static func users(_ facts: Facts) -> [ClientQuestion] {
         let observed = facts.observed
         guard
             observed.overview?.connectionsCreated?.rate ?? 0 > 0
                 || observed.connectionsCreated.change(over: facts.patience / 2) > 1
         else { return [] }
         let users = Set(observed.connections.values.compactMap(\.info.user?.exact)).union(observed.turnover.keys)
-        func urgency(_ user: ExactName) -> (Seconds, ExactName) {
-            guard let turnover = observed.turnover[user] else { return (0, user) }
+        return users.sorted().map { user in
+            let request = Request.userConnections(user.wrappedValue)
+            guard let turnover = observed.turnover[user] else { return ClientQuestion(request: request) }
             let isActive =
                 turnover.hasNewcomer || facts.now - (turnover.visits.last?.seenAt ?? -.infinity) < facts.patience
-            return (isActive || turnover.looks.count < 3 ? -1 : turnover.lookedAt + facts.patience / 2, user)
-        }
-        return users.map(urgency).filter { $0.0 <= facts.now }.sorted(by: <).prefix(maxClients).map {
-            .userConnections($0.1.wrappedValue)
+            let isAccused = facts.isOpen(.connectionChurn, BrokerObject(.user, user.wrappedValue))
+            let isUndecided = !isAccused && turnover.looks.count < (isActive ? decisiveLooks : minLooks)
+            let pause = isActive || isUndecided ? lookSpacing : facts.patience / 2
+            return ClientQuestion(request: request, isUrgent: isUndecided, dueAt: turnover.lookedAt + pause)
         }
     }
 
-    private static func links(_ facts: Facts) -> [Request] {
+    private static func links(_ facts: Facts) -> [ClientQuestion] {
         guard facts.observed.broker?.listsSessions == true else { return [] }
-        return facts.observed.connections.values.filter(\.info.hasSessions).map { ($0.askedAt ?? -1, $0.info.name) }
-            .sorted(by: <)
-            .prefix(maxClients).map { .links(connection: $0.1) }
+        return facts.observed.connections.values.filter(\.info.hasSessions).sorted { $0.info.name < $1.info.name }.map {
+            ClientQuestion(
+                request: .links(connection: $0.info.name), isUrgent: $0.askedAt == nil,
+                dueAt: ($0.askedAt ?? -.infinity) + lookSpacing)
+        }
     }
 }

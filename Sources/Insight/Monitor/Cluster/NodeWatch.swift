@@ -2,7 +2,7 @@ import WarrenBasics
 import WarrenDiagnosis
 import WarrenManagementModel
 
-/// Decides which node to ask what, and when. A pure state machine beside the ``Poller``, whose limits do not count here.
+/// Decides which node to ask what, and when. A pure state machine beside the ``Scheduler``, whose limits do not count here.
 ///
 /// - Every node gets a heartbeat each second: at its own URL, or else at the address that its listener gives.
 /// - In calm, one node a second is asked for the members of one quorum queue. Without such a queue, each node is asked for
@@ -55,13 +55,15 @@ struct NodeWatch: Sendable {
         /// The quorum queues whose members can be asked for, and those of them that wait for a leader.
         var queues: [QueueID]
         var leaderless: [QueueID]
-        /// The endpoint that the poller uses.
+        /// The endpoint that the scheduler uses.
         var endpoint: Int
-        /// Whether the poller waits for an answer that is usually quick.
+        /// Whether the scheduler waits for an answer that is usually quick.
         var isListLate = false
         /// Whether no overview has come yet.
         var isFirstLook = false
         var needsIdentity = false
+        /// How long the quickest answers take.
+        var roundTrip = Duration.zero
     }
 
     private struct Lane: Hashable, Sendable {
@@ -90,8 +92,8 @@ struct NodeWatch: Sendable {
     private static let interval = Duration.seconds(1)
     /// The interval while an election is awaited, and for heartbeats in the first seconds after a change.
     private static let shortInterval = Duration.milliseconds(200)
-    /// An answer about members that takes longer probably waits for a silent one.
-    private static let lateAfter = Duration.milliseconds(500)
+    /// An answer that takes this much longer than the round trip probably waits for a silent node.
+    static let lateAfter = Duration.milliseconds(500)
     /// How long every node is asked after a change.
     private static let alertTime = Duration.seconds(20)
     /// The pause after a question that a node cannot answer, and between two questions for the node behind a URL.
@@ -133,7 +135,7 @@ struct NodeWatch: Sendable {
         return sites[endpoint].isShared ? known : nil
     }
 
-    /// The endpoint that the poller should use; nil to stay.
+    /// The endpoint that the scheduler should use; nil to stay.
     func betterEndpoint(than current: Int, _ cluster: Cluster) -> Int? {
         guard let state = node(at: current).flatMap({ cluster[$0]?.state }), state != .running else { return nil }
         return sites.indices.first { index in
@@ -189,7 +191,7 @@ struct NodeWatch: Sendable {
         }
         let waiting = slots.filter { [.members, .nodes].contains($0.key.kind) && $0.value.isOpen }.compactMap(
             \.value.askedAt)
-        let lateAt = waiting.min().map { $0 + Self.lateAfter }
+        let lateAt = waiting.min().map { $0 + Self.lateAfter + situation.roundTrip }
         if let lateAt, lateAt > now { plan.wake = min(plan.wake, lateAt) }
         let isLate = situation.isListLate || lateAt.map { $0 <= now } == true
         let isAlert =

@@ -1,6 +1,8 @@
+import WarrenDiagnosis
+
 /// How the ready messages of a queue have changed over the last minute.
 package struct BacklogTrend: Sendable {
-    private static let window = Duration.seconds(60)
+    private static let window = Duration.seconds(Backlog.period)
     /// Three of RabbitMQ's samples, which are about five seconds apart.
     private static let minSpan = Duration.seconds(9)
 
@@ -10,9 +12,12 @@ package struct BacklogTrend: Sendable {
     package let rate: Double
     /// Whether each third of the time went the same way. A burst is not steady.
     package let isSteady: Bool
+    /// The seconds until the queue is empty or, if it grows, full. Nil without a steady trend, and beyond a day.
+    package private(set) var secondsLeft: Double?
 
     /// Nil until the samples span enough time.
-    package init?(_ points: Ring<QueuePoint>, at now: Duration) {
+    init?(_ points: Ring<QueuePoint>, headroom: Headroom?) {
+        guard let now = points.last?.time else { return nil }
         let recent = points.reversed().prefix { now - $0.time <= Self.window }
         let depths = recent.compactMap { point in point.ready.map { Depth(time: point.time, ready: $0) } }
         guard let newest = depths.first, let oldest = depths.last, newest.time - oldest.time >= Self.minSpan else {
@@ -23,6 +28,9 @@ package struct BacklogTrend: Sendable {
         self.rate = rate
         ready = newest.ready
         isSteady = zip(thirds, thirds.dropFirst()).allSatisfy { $0.rate(since: $1) * rate > 0 }
+        guard isSteady else { return }
+        let seconds = rate < 0 ? ready / -rate : headroom?.seconds(growingBy: rate)
+        secondsLeft = seconds.flatMap { (1...Headroom.horizon).contains($0) ? $0 : nil }
     }
 
     private struct Depth {

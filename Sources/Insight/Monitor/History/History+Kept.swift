@@ -43,7 +43,10 @@ extension Ring {
     func filled(with points: [Element], time: (Element) -> Duration) -> Ring {
         // Half the time between two samples of a broker.
         let near = Duration.milliseconds(2_500)
-        let added = points.filter { point in
+        // The newest point stays the one that the lists show.
+        let end = last.map(time)
+        let earlier = points.filter { point in end.map { time(point) < $0 } ?? true }
+        let added = earlier.filter { point in
             !contains { time($0) - near < time(point) && time(point) <= time($0) + near }
         }
         var ring = Ring(capacity: capacity)

@@ -1,3 +1,4 @@
+import WarrenDiagnosis
 package import WarrenManagementModel
 
 /// Past samples for charts and sparklines: totals and rates of the overview, of the queues that were on a page or
@@ -32,6 +33,9 @@ package struct History: Sendable {
     package func queue(_ id: QueueID) -> Ring<QueuePoint> {
         queues[id]?.points ?? Ring(capacity: History.queueCapacity)
     }
+
+    /// How the ready messages of a queue have changed; nil until its samples span enough time.
+    package func trend(of id: QueueID) -> BacklogTrend? { queues[id]?.trend }
 
     /// The samples of another object, oldest first; empty if the object was never seen or has been removed.
     package func object(_ object: TrackedObject) -> Ring<ObjectPoint> {
@@ -76,6 +80,13 @@ package struct History: Sendable {
         }
     }
 
+    /// Adds the ready messages that the broker has kept of a listed queue, so that its trend is known from the start.
+    mutating func record(past: KeptCounters, of id: QueueID, at now: Duration) {
+        guard queues[id] != nil else { return }
+        queueUpdates += 1
+        queues[id]?.record(pastReady: past.figures["messages_ready"] ?? [], at: now)
+    }
+
     /// Adds the samples of a state that are newer than those of the one before, to make a history from a recording.
     package mutating func replay(_ state: MonitorState, after earlier: MonitorState?) {
         if let (overview, time) = state.overview.news(since: earlier?.overview) { _ = record(overview, at: time) }
@@ -102,7 +113,7 @@ package struct History: Sendable {
         makeRoom(for: ids.count { queues[$0] == nil }, keeping: Set(ids))
         var samples = samples
         for place in samples.indices {
-            if let filled = record(samples[place], at: time, asPoint: true) { samples[place].messageStats = filled }
+            if let filled = record(samples[place], at: time, mayAmend: false) { samples[place].messageStats = filled }
         }
         return samples
     }
@@ -114,20 +125,20 @@ package struct History: Sendable {
         for sample in samples { queues[sample.id, default: QueueHistory()].record(countsOf: sample, at: time) }
     }
 
-    /// Records the detail of one queue and returns it with its rates filled in. `asPoint: false` adds no point: the
-    /// queue list adds them already, and points from both would not be evenly spaced.
-    mutating func record(detail sample: QueueInfo, at time: Duration, asPoint: Bool) -> QueueInfo {
+    /// Records the detail of one queue and returns it with its rates filled in. If a list has just added a point for the
+    /// queue, the detail replaces that point.
+    mutating func record(detail sample: QueueInfo, at time: Duration, isListed: Bool) -> QueueInfo {
         makeRoom(for: queues[sample.id] == nil ? 1 : 0, keeping: [sample.id])
         var sample = sample
-        if let filled = record(sample, at: time, asPoint: asPoint) { sample.messageStats = filled }
+        if let filled = record(sample, at: time, mayAmend: isListed) { sample.messageStats = filled }
         return sample
     }
 
     /// Returns the statistics of the queue if they have got rates. Without that, a long list is not copied.
-    private mutating func record(_ sample: QueueInfo, at time: Duration, asPoint: Bool) -> MessageStats? {
+    private mutating func record(_ sample: QueueInfo, at time: Duration, mayAmend: Bool) -> MessageStats? {
         guard !isFull || queues[sample.id] != nil else { return nil }
-        if asPoint { queueUpdates += 1 }
-        return queues[sample.id, default: QueueHistory()].record(sample, at: time, asPoint: asPoint)
+        queueUpdates += 1
+        return queues[sample.id, default: QueueHistory()].record(sample, at: time, mayAmend: mayAmend)
     }
 
     private var isFull: Bool { queues.count >= History.queueLimit }
@@ -143,6 +154,11 @@ package struct History: Sendable {
 }
 
 private struct QueueHistory: Sendable {
+    /// Samples that are closer than this belong to one refresh.
+    private static let refreshTime = Duration.milliseconds(2_500)
+
+    private(set) var trend: BacklogTrend?
+    private var headroom: Headroom?
     var points = Ring<QueuePoint>(capacity: History.queueCapacity)
     var lastSeen: Duration = .zero
     @Indirect private var counters: (time: Duration, stats: MessageStats)?
@@ -157,8 +173,45 @@ private struct QueueHistory: Sendable {
         var point = QueuePoint(sample, at: time)
         point.setRates(nil)
         point.hasOnlyCounts = true
-        points.record(point)
+        if var rated = points.last, time - rated.time < Self.refreshTime {
+            rated.ready = point.ready
+            rated.unacknowledged = point.unacknowledged
+            point = rated
+        }
+        add(point, of: sample, at: time, mayAmend: true)
+    }
+
+    /// - Parameter pastReady: At the distances of ``KeptCounters``, the newest first.
+    mutating func record(pastReady: [Int], at now: Duration) {
+        guard let first = points.first else { return }
+        let step = Duration.seconds(KeptCounters.step)
+        let past = pastReady.prefix(Int(Backlog.period) / KeptCounters.step + 1).enumerated().map { index, ready in
+            // The newest sample is between 0 and one step old.
+            var point = QueuePoint(QueueInfo(vhost: "", name: ""), at: now - step * index - step / 2)
+            point.ready = Double(ready)
+            point.hasOnlyCounts = true
+            point.lastAckTime = first.time
+            return point
+        }
+        points = points.filled(with: past.filter { $0.time < first.time - step }, time: \.time)
+        trend = BacklogTrend(points, headroom: headroom)
+    }
+
+    private mutating func add(_ point: QueuePoint, of queue: QueueInfo, at time: Duration, mayAmend: Bool) {
+        if mayAmend, let last = points.last, time - last.time < Self.refreshTime {
+            var point = point
+            point.time = last.time
+            point.lastAckTime = last.lastAckTime
+            points.replaceLast(by: point)
+        } else {
+            points.record(point)
+        }
         lastSeen = time
+        let ready = queue.messagesReady ?? 0
+        headroom =
+            ready == 0
+            ? nil : Headroom(QueueRules(queue), ready: ready, keptBack: 0, readyBytes: queue.messageBytesReady)
+        trend = BacklogTrend(points, headroom: headroom)
     }
 
     mutating func record(kept samples: [KeptSample], at now: Duration) {
@@ -166,19 +219,21 @@ private struct QueueHistory: Sendable {
         // Samples with counts and rates replace the points that have only counts. LavinMQ keeps no counts of a queue.
         let from = kept.first { $0.ready != nil }?.time ?? now
         var own = Ring<QueuePoint>(capacity: points.capacity)
-        for point in points where !point.hasOnlyCounts || point.time < from { own.append(point) }
+        for point in points where !point.hasOnlyCounts || point.time < from || point == points.last {
+            own.append(point)
+        }
         points = own.filled(with: kept, time: \.time)
+        trend = BacklogTrend(points, headroom: headroom)
         lastSeen = now
     }
 
-    mutating func record(_ sample: QueueInfo, at time: Duration, asPoint: Bool) -> MessageStats? {
+    mutating func record(_ sample: QueueInfo, at time: Duration, mayAmend: Bool) -> MessageStats? {
         var stats = sample.messageStats
         stats?.fillRates(since: counters, at: time)
         if let stats { counters = (time, stats) }
         var point = QueuePoint(sample, at: time)
         point.setRates(stats)
-        if asPoint { points.record(point) }
-        lastSeen = time
+        add(point, of: sample, at: time, mayAmend: mayAmend)
         return stats == sample.messageStats ? nil : stats
     }
 }

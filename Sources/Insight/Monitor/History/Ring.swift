@@ -18,6 +18,11 @@
         self.capacity = capacity
     }
 
+    /// Replaces the newest element, if there is one.
+    mutating func replaceLast(by element: Element) {
+        if let index = blocks.last?.indices.last { blocks[blocks.count - 1][index] = element }
+    }
+
     /// Adds the newest element.
     package mutating func append(_ element: Element) {
         if (dropped + count).isMultiple(of: Self.blockSize) { blocks.append([]) }

@@ -57,7 +57,7 @@ package struct BrokerSummaryReader: Sendable {
     package func pause(after result: Result<BrokerSummary, EndpointError>) -> Duration {
         switch result {
         case .success:
-            min(max(Self.interval, replyTime * PollingLimits.remoteListReplyShare), PollingLimits.maxInterval)
+            min(max(Self.interval, replyTime * PollingLimits.listCostFactor), PollingLimits.maxInterval)
         case .failure(let error): error.isUnanswered ? Self.interval : PollingLimits.refusedRetry
         }
     }

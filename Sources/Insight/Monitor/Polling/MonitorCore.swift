@@ -2,283 +2,283 @@ import WarrenDiagnosis
 import WarrenDrillModel
 import WarrenManagementModel
 
-/// The monitor without clock and sockets: passes events to the poller and stores the answers in the state.
+/// The monitor without a clock or sockets. It connects the parts: ``Demand`` and ``Survey`` say what they need, the
+/// ``Scheduler`` sends it, and the answers go to the ``Store``, the ``ClusterWatch`` and the ``Survey``.
 struct MonitorCore: Sendable {
-    /// An input of the monitor.
     enum Event: Sendable {
         case command(MonitorCommand)
         case started
         case woken
-        case finished(Int, Result<any Sendable, EndpointError>)
+        case finished(Int, Result<Answer, EndpointError>, replyTimes: [Duration] = [])
         case heard(NodeWatch.Question, NodeWatch.Answer)
         case probed(ProbeReading)
     }
 
-    var poller: Poller
-    var state: MonitorState
-    private(set) var focus = Focus()
-    var counting = Counting()
-    /// The chart whose kept samples were requested last.
-    var askedChart: ChartSubject?
-    /// When they are requested once more, unless they have come: a busy broker may fail to answer.
-    var chartRetry: Duration?
-    private var watchList = WatchList()
-    /// Writes ``MonitorState/clusterLog``, unless the endpoint records a timeline itself.
-    var observer = ClusterObserver()
-    var nodeWatch: NodeWatch
-    /// Whether the endpoints can ask single nodes, and the monitor runs long enough for that.
-    var mayAskNodes = false
-    /// When a node last reported the members of a queue.
-    var membersReadAt: Duration?
-    /// What the broker has said of itself while its overview hung.
-    var identity: EndpointCapabilities?
-    var recountUntil = Duration.zero
-    /// The hash of the last answer for each list that the broker may repeat.
-    var fingerprints: [Resource: Int] = [:]
-    /// Nil for a monitor without a diagnosis.
-    var examination: Examination?
+    /// What the caller must do after an event.
+    struct Output {
+        /// Send these to the endpoint in use, and report each end with ``Event/finished(_:_:replyTimes:)``.
+        var requests: [Scheduler.Request] = []
+        /// Ask these, and report each answer with ``Event/heard(_:_:)``.
+        var questions: [NodeWatch.Question] = []
+        /// Send ``Event/woken`` at this time, instead of at any time named before.
+        var wakeAt: Duration?
+        /// Whether to pass ``MonitorCore/state`` on. Only then do all its parts agree.
+        var publishes = false
+    }
 
+    /// All that the lists of the panels and of the diagnosis depend on.
+    private struct Basis: Equatable {
+        let demand: Demand
+        let broker: Circumstances
+        let isEarly: Bool
+    }
+
+    private(set) var scheduler = Scheduler()
+    private(set) var contact: Contact
+    private(set) var cluster: ClusterWatch
+    private var demand: Demand
+    private var store: Store
+    /// Nil for a monitor without a diagnosis.
+    private var survey: Survey?
+    private var publisher = Publisher()
+    private var basis: Basis?
+    private var listNeeds: [Need] = []
+    /// When the next sample on the screen turns stale.
+    private var nextExpiry: Duration?
+    /// When the oldest request was sent whose queues the ``ClusterWatch`` has not seen yet.
+    private var queuesAskedAt: Duration?
+
+    var state: MonitorState { store.state }
+
+    /// See ``PollingClient`` for the parameters.
     init(
         addresses: [String], interval: Duration, visible: Set<Resource>, queues: QueuePageRequest,
-        wallClock: Double = 0
+        countsQueues: Bool = true, asksNodes: Bool = false, diagnosis: DiagnosisOptions? = nil, wallClock: Double = 0
     ) {
-        nodeWatch = NodeWatch(endpoints: addresses.count)
-        poller = Poller(
-            endpoints: addresses.count, interval: interval, visible: visible, page: queues)
-        state = MonitorState(endpoints: addresses, queues: queues)
-        state.wallClock = wallClock
-        refreshState(at: .zero)
+        contact = Contact(endpoints: addresses.count)
+        cluster = ClusterWatch(endpoints: addresses.count)
+        cluster.mayAskNodes = asksNodes
+        demand = Demand(interval: interval, visible: visible, page: queues)
+        survey = diagnosis.map { Survey($0, wallClock: wallClock) }
+        store = Store(MonitorState(endpoints: addresses, queues: queues))
+        store.queueList.mayCount = countsQueues
+        store.state.wallClock = wallClock
+        store.state.interval = demand.interval
     }
 
-    /// The part of the state whose changes must be shown at once. It has all that the passing of time changes.
-    var urgent: (stale: [Bool], nodes: [ClusterNode], event: ClusterTimeline.Event?) {
-        (poller.resources.map { poller.isStale($0, at: state.time) }, state.cluster.nodes, state.clusterLog.events.last)
+    mutating func apply(_ event: Event, at now: Duration) -> Output {
+        let before = headline
+        store.state.time = now
+        // While the console is paused, the log of the cluster stands still too.
+        if !demand.isPaused || !scheduler.inFlight.isEmpty { cluster.advance(to: now, store.state) }
+        handle(event, at: now)
+
+        var plan = ClusterWatch.Plan()
+        if !demand.isResting {
+            plan = cluster.plan(&contact, scheduler, hasOverview: store.state.overview.value != nil, at: now)
+        }
+        if plan.startsOver { scheduler.startOver(at: now) }
+        var output = Output(requests: dispatch(at: now), questions: plan.questions)
+
+        writeCluster(at: now)
+        if headline != before || reviewTimes.contains(where: { $0 <= now }) { publisher.noteUrgent(at: now) }
+        if publisher.decide(awaitsAnswers: !scheduler.inFlight.isEmpty, at: now) {
+            settle(at: now)
+            output.publishes = true
+            // The diagnosis may have new questions.
+            output.requests += dispatch(at: now)
+        }
+        guard !demand.isResting else { return output }
+        let lateAt = cluster.lateTime(contact, scheduler).flatMap { $0 > now ? $0 : nil }
+        output.wakeAt =
+            ([scheduler.nextWake(after: now), plan.wakeAt, lateAt, publisher.deadline].compactMap { $0 } + reviewTimes)
+            .min()
+        return output
     }
 
-    /// Applies an event and updates the state. The caller must execute the returned actions.
-    mutating func apply(_ event: Event, at now: Duration) -> [Poller.Action] {
-        advanceObserver(to: now)
-        let actions = actions(for: event, at: now) + followFocus(at: now) + followNodes(at: now)
-        refreshState(at: now)
-        followDiagnosis(at: now)
-        return actions
+    /// The part of the state whose changes must be shown at once.
+    private var headline: ([ClusterNode], ClusterTimeline.Event?, MonitorStatus?) {
+        (store.state.cluster.nodes, store.state.clusterLog.events.last, contact.status)
     }
 
-    private mutating func actions(for event: Event, at now: Duration) -> [Poller.Action] {
+    /// When the state changes just because no answer has come.
+    private var reviewTimes: [Duration] {
+        demand.isPaused ? [] : [nextExpiry, survey?.nextEvaluation].compactMap { $0 }
+    }
+
+    // MARK: Events
+
+    private mutating func handle(_ event: Event, at now: Duration) {
         switch event {
-        case .command(let command): return actions(for: command, at: now)
-        case .started, .woken: return poller.wake(at: now)
+        case .woken: break
+        case .started: publisher.noteUrgent(at: now)
+        case .command(let command):
+            follow(command, at: now)
+            publisher.noteCommand(at: now)
+        case .finished(let id, let result, let replyTimes): finish(id, result, replyTimes: replyTimes, at: now)
         case .heard(let question, let answer):
-            hear(question, answer, at: now)
-            return followWatchList(at: now)
-        case .probed(let reading):
-            let isNew = reading.queues.count != state.probe?.queues.count || reading.hasEnded
-            state.probe = reading
-            watchList.probed =
-                reading.hasEnded ? [] : reading.queues.map { QueueID(vhost: reading.name.vhost, name: $0.name) }
-            // The list of queues shows who leads those of the probe.
-            return followWatchList(at: now) + (isNew ? poller.apply(.refresh, at: now) : [])
-        case .finished(let id, .failure(let error)):
-            let endpoint = poller.endpoint
-            let hasOwnClock = poller.recordsTimeline
-            let actions = poller.finish(id, .failed(error), at: now)
-            if poller.endpoint != endpoint { moved(hasOwnClock: hasOwnClock) }
-            return actions
-        case .finished(let id, .success(let answer)):
-            observer.hear()
-            if isRepeated(answer, of: id, at: now) { return poller.finish(id, .failed(.repeatedAnswer), at: now) }
-            let outcome = (answer as? EndpointCapabilities).map(Poller.Outcome.capabilities) ?? .reply
-            var actions = poller.finish(id, outcome, at: now)
-            let planned = poller.countsInterval
-            for case .keep(let request) in actions { request.query.keep(&self, answer, now) }
-            // New counts change the time of the next ones, which the poller has planned already.
-            if poller.countsInterval != planned || poller.capabilities == nil
-                || poller.survey != nil && poller[.survey].isForced
-            {
-                actions += poller.wake(at: now)
+            cluster.hear(question, answer, &store.state, at: now)
+            if cluster.precautions.holdsLists || demand.visible.contains(.timeline) {
+                publisher.noteAnswerOfNode(at: now)
             }
-            return actions + followWatchList(at: now)
+        case .probed(let reading):
+            // The list of queues shows who leads those of the probe.
+            if reading.queues.count != store.state.probe?.queues.count || reading.hasEnded { follow(.refresh, at: now) }
+            store.state.probe = reading
+            cluster.follow(reading)
+            publisher.noteUrgent(at: now)
         }
     }
 
-    /// Makes the state fit a command, and passes the command on to the poller.
-    private mutating func actions(for command: MonitorCommand, at now: Duration) -> [Poller.Action] {
+    private mutating func follow(_ command: MonitorCommand, at now: Duration) {
         switch command {
         case .refresh:
-            counting.refusedUntil = .zero
-            _ = chooseWay(for: poller.page)
-        case .list(let request):
-            if request.vhost !== poller.page.vhost {
-                state.forgetLists()
-                counting = Counting(isAllowed: counting.isAllowed)
+            store.queueList.refusedUntil = .zero
+            scheduler.refresh(at: now) { need, interval in
+                guard let pace = need.pace, let interval else { return need.query == .capabilities }
+                // A hidden list that is too costly for its usual interval waits for its turn.
+                return need.priority < .background || interval <= pace.interval
             }
-            arrangeCounted(for: request)
-            if state.counted == nil { sortLoadedQueues(for: request) }
-        case .focus(let new):
-            let isRefiltered = new.filter != focus.filter
-            focus = new
-            guard isRefiltered else { return [] }
-            arrangeCounted(for: poller.page)
-        case .select(let queue) where queue != poller.selected: state.queue = Sample()
-        case .open(let target) where target != poller.opened: state.detail = Sample()
-        case .watch(let queues):
-            watchList.choose(queues)
-            return followWatchList(at: now)
+        case .list(let request) where request.vhost !== demand.page.vhost:
+            for query in store.leaveVhost() { scheduler.restart(query, at: now) }
+            basis = nil
+        case .select(let queue) where queue != demand.selected:
+            store.state.queue = Sample()
+            if let queue { scheduler.restart(.queue(queue), at: now) }
+        case .open(let target) where target != demand.opened: store.state.detail = Sample()
+        case .watch(let queues): cluster.choose(queues)
+        case .purged(let queue): store.notePurge(of: queue, at: now)
+        case .pause(let isPaused): scheduler.isPaused = isPaused
         default: break
         }
-        return poller.apply(command, at: now)
+        demand.apply(command)
     }
 
-    private mutating func followWatchList(at now: Duration) -> [Poller.Action] {
-        let queues = watchList.queues
-        observer.watch(queues)
-        return poller.apply(.watch(queues), at: now)
-    }
-
-    /// The monitor changed to another endpoint, usually another node of the same cluster because the last one died.
-    /// Keep what was recorded from polls, which shows the beginning of the failure. Drop a timeline that the broker
-    /// recorded: the new endpoint sends that timeline again, with a clock that may differ.
-    private mutating func moved(hasOwnClock: Bool) {
-        state.faults.value = nil
-        state.leadership.value = nil
-        if hasOwnClock { forgetCluster() }
-    }
-
-    private mutating func forgetCluster() {
-        (state.clusterLog, observer) = (ClusterLog(), ClusterObserver())
-    }
-
-    /// Whether these nodes belong to another cluster: none of them was in the last node list.
-    private func areOfAnotherCluster(_ nodes: [NodeInfo]) -> Bool {
-        guard let known = state.nodes.value, !known.isEmpty, !nodes.isEmpty else { return false }
-        return Set(known.map(\.name)).isDisjoint(with: nodes.map(\.name))
-    }
-
-    // MARK: Answers
-
-    mutating func keep(_ nodes: [NodeInfo], at now: Duration) {
-        if areOfAnotherCluster(nodes) {
-            forgetCluster()
-            advanceObserver(to: now)
-        }
-        let (answer, releases) = (NodeSignal.Answer(nodes), state.releases)
-        let isStray = observer.isStray(answer)
-        if !isStray { state.nodes.value = nodes.sorted { $0.name < $1.name } }
-        record(list: answer, at: now)
-        guard !isStray else { return }
-        // Behind a load balancer, no connection is lost during an upgrade.
-        if !releases.isEmpty, !state.releases.isEmpty, releases != state.releases, !poller.precautions.holdsLists {
-            poller.askForCapabilities()
-        }
-        state.history.record(nodes: nodes, at: now)
-    }
-
-    mutating func keep(_ answer: Page<QueueInfo>, for asked: QueuePageRequest, at now: Duration) {
-        var page = answer
-        if asked.vhost == nil, asked.withStatistics, page.items.count >= page.totalCount,
-            poller.survey?.isScreened == false
-        {
-            tell(.queues(page.items), at: now)
-        }
-        page.items = state.history.record(page.items, at: now)
-        if page.isWhole || page.isUnsorted, let sort = asked.sort {
-            page.items = page.items.sorted(by: sort, descending: asked.descending)
-        }
-        (state.queues.value, state.listedQueues, state.depthsReadAt) = (page, asked, nil)
-        counting.size.listed = page.totalCount
-        forgetCounts()
-        watch(page, asked, as: .queues, at: now)
-    }
-
-    mutating func keep(_ timeline: ClusterTimeline, watching asked: [QueueID]?) {
-        state.timeline.value = timeline
-        let watched = timeline.watched
-        if let asked, watched.count >= ClusterTimeline.watchedMax, !asked.allSatisfy(watched.contains),
-            watchList.adopt(queuesOf: watched)
-        {
-            // The timeline of the new list is requested at once. This one would drop the confirms of queues that stay on
-            // the list.
-            return
-        }
-        let before = state.cluster.nodes
-        state.clusterLog.noteGap(before: timeline)
-        state.clusterLog.merge(timeline)
-        watchList.learn(state.clusterLog)
-        if state.cluster.nodes != before { watchAffectedQueues() }
-    }
-
-    /// Shows queues that were read in full to the failover's watch.
-    mutating func watch(
-        _ page: Page<QueueInfo>, _ asked: QueuePageRequest, as resource: Resource, at now: Duration
+    private mutating func finish(
+        _ id: Int, _ result: Result<Answer, EndpointError>, replyTimes: [Duration], at now: Duration
     ) {
-        // A stray node has no queues.
-        guard !observer.cluster.isDivided, !page.items.isEmpty || observer.cluster.nodes.allSatisfy(\.isServing) else {
-            return
+        guard let query = scheduler.inFlight.first(where: { $0.id == id })?.query else { return }
+        switch result {
+        case .success(let answer) where cluster.isRepeated(answer, to: query, at: now):
+            finish(id, .failure(.repeatedAnswer), replyTimes: replyTimes, at: now)
+        case .success(let answer):
+            guard let request = scheduler.finish(id, replyTimes: replyTimes, work: answer.work, at: now) else { return }
+            receive(answer, to: request, at: now)
+            // Most looks at single clients can wait for the next refresh.
+            if case .object = query, survey?.hasNews == false { return }
+            publisher.noteAnswer(request.need.priority, at: now)
+        case .failure(let error):
+            guard let request = scheduler.finish(id, error: error, replyTimes: replyTimes, at: now) else { return }
+            receive(error, to: query, at: now)
+            publisher.noteAnswer(request.need.priority, at: now)
         }
-        watchList.offer(page, asked)
-        watchAffectedQueues()
-        let watched = watchList.queues
-        // A node without a majority lists the queues of the others as down.
-        guard nodeWatch.node(at: poller.endpoint).flatMap({ observer.cluster[$0] })?.isAway != true else { return }
-        observer.record(
-            page.items.filter { watched.contains($0.id) }.map { QueueLeadership($0) },
-            from: askedAt(resource, answeredAt: now))
     }
 
-    mutating func watchAffectedQueues() {
-        let cluster = poller.recordsTimeline ? state.cluster : observer.cluster
-        watchList.findAffected(state.queues.value?.items ?? [], down: Set(cluster.nodes.filter(\.isAway).map(\.name)))
+    private mutating func receive(_ answer: Answer, to request: Scheduler.Request, at now: Duration) {
+        switch answer {
+        case .capabilities(let broker): contact.connect(to: broker)
+        case .queue: queuesAskedAt = min(queuesAskedAt ?? now, request.sentAt)
+        // The pace of the list depends on whether the broker has it.
+        case .absent: basis = nil
+        case .readings where request.need.pace != nil: basis = nil
+        default: break
+        }
+        cluster.receive(answer, askedAt: request.sentAt, contact, &store.state, at: now)
+        store.receive(answer, to: request.query, demand, at: now)
+        if let page = store.queueList.unwatched.take() {
+            cluster.see(page, askedAt: request.sentAt, contact, store.state)
+        }
+        survey?.receive(answer, to: request.query, isDivided: store.state.cluster.isDivided, at: now)
+        if survey?.readsQueues(with: request.query) == true { store.state.surveyError = nil }
     }
 
-    /// When the request was sent whose answer has just come, in milliseconds.
-    func askedAt(_ resource: Resource, answeredAt now: Duration) -> Double {
-        (now - poller[resource].replyTime) / .milliseconds(1)
+    private mutating func receive(_ error: EndpointError, to query: Query, at now: Duration) {
+        if contact.isLost(by: error, of: query, cluster.precautions) {
+            if contact.isConnected { cluster.leaveEndpoint(&store.state) }
+            let wait = contact.lose(error, interval: demand.interval)
+            scheduler.startOver(at: now)
+            updateNeeds(at: now)
+            return scheduler.postpone(.capabilities, until: now + wait)
+        }
+        // A slow list does not mean that the broker is in trouble. The overview tells.
+        if error.isUnanswered, query != .overview, scheduler[.overview].error == nil {
+            scheduler.refresh(at: now) { need, _ in need.query == .overview }
+        }
+        // While a node is silent, the list of nodes is the way to learn that it is back.
+        if query == .nodes, error.isUnanswered { scheduler.postpone(.nodes, until: now) }
+        store.receive(error, to: query, demand, at: now)
+        survey?.receive(error, to: query, at: now)
+        if survey?.readsQueues(with: query) == true { store.state.surveyError = error }
     }
 
-    /// Sorts the loaded queues at once if they are the whole list and only the order changed. A part of the list is not
-    /// sorted here: its first rows would not be those of the whole list.
-    private mutating func sortLoadedQueues(for request: QueuePageRequest) {
-        var sameButOrder = state.listedQueues
-        sameButOrder.sort = request.sort
-        sameButOrder.descending = request.descending
-        guard sameButOrder == request, let sort = request.sort, let page = state.queues.value, page.isWhole else {
-            return
-        }
-        state.queues.value?.items = page.items.sorted(by: sort, descending: request.descending)
-        state.listedQueues = request
+    // MARK: Requests
+
+    private mutating func dispatch(at now: Duration) -> [Scheduler.Request] {
+        updateNeeds(at: now)
+        guard !demand.isResting else { return [] }
+        guard contact.isConnected else { return scheduler.dispatch(at: now) { $0 == .capabilities } }
+        return cluster.precautions.holdsLists
+            ? scheduler.dispatch(at: now) { $0 == .nodes } : scheduler.dispatch(at: now)
     }
 
-    /// Copies everything that depends on the poller into the state.
-    private mutating func refreshState(at now: Duration) {
-        state.time = now
-        state.endpoint = state.endpoints[poller.endpoint]
-        state.capabilities = poller.lastCapabilities
-        state.status = poller.status(at: now)
-        state.isPaused = poller.isPaused
-        state.interval = poller.interval
-        state.wantedQueues = poller.page
-        state.selected = poller.selected
-        state.watched = poller.watched
-        state.watchedByUser = watchList.added
-        for resource in poller.resources {
-            if let path = resource.sample { poller.update(&state[keyPath: path], of: resource, at: now) }
+    private mutating func updateNeeds(at now: Duration) {
+        if let capabilities = contact.broker {
+            store.state.capabilities = capabilities
+            let broker = Circumstances(
+                capabilities: capabilities, long: store.longLists,
+                shared: survey == nil ? [] : store.shareableLists(in: demand.page.vhost),
+                counting: store.counting(for: demand), watched: cluster.watched, precautions: cluster.precautions)
+            let new = Basis(demand: demand, broker: broker, isEarly: survey?.isEarly(at: now) == true)
+            if new != exchange(&basis, with: new) {
+                listNeeds = demand.needs(broker)
+                store.follow(listNeeds, shared: broker.shared, demand)
+                survey?.meet(capabilities, at: now)
+                listNeeds += survey?.listNeeds(broker, vhost: demand.page.vhost, isEarly: new.isEarly) ?? []
+            }
         }
-        if poller.lastCapabilities?.recordsTimeline != true {
-            state.clusterLog = observer.log
-            let interval =
-                poller.precautions.hasLeaders ? PollingLimits.leadershipInterval : poller.effectiveInterval(.leadership)
-            state.clusterLog.precision = interval / .milliseconds(1)
-            state.clusterLog.clients = state.probe?.counts
-        } else if state.clusterLog.isPolled {
-            // Until the broker was known, the log followed the console's clock. The timeline has the broker's.
-            state.clusterLog = ClusterLog()
+        var needs = listNeeds
+        if !contact.isConnected { needs.append(Need(query: .capabilities, priority: .nodes, pace: nil)) }
+        if !demand.isPaused {
+            needs +=
+                survey?.objectNeeds(roundTrip: scheduler.link.roundTrip, queueCount: store.length(of: .queues), at: now)
+                ?? []
         }
-        if poller.precautions.hasLeaders {
-            let isLate = !poller.isPaused && membersReadAt.map { now - $0 > .seconds(10) } == true
-            state.leadership = Sample(value: observer.leaderships, sampledAt: membersReadAt, isStale: isLate)
-            state.leadershipRequestedFor = poller.watched
+        scheduler.need(needs, remembering: store.sources.values, at: now)
+    }
+
+    // MARK: The state
+
+    private mutating func writeCluster(at now: Duration) {
+        let interval = basis.map {
+            scheduler.interval(of: .leadership(cluster.watched), at: demand.pace(of: .leadership, $0.broker))
         }
-        if state.queues.value == nil { forgetCounts() }
-        state.hasManyQueues = hasManyQueues
+        store.state.isPaused = demand.isPaused
+        cluster.write(to: &store.state, leadershipInterval: interval ?? PollingLimits.leadershipInterval, at: now)
+    }
+
+    /// Makes all parts of the state agree, before it is published.
+    private mutating func settle(at now: Duration) {
+        store.reconcileQueues(demand, at: now)
+        let askedAt = queuesAskedAt.take() ?? now
+        if let rows = store.queueList.unwatched.take() {
+            cluster.see(rows, askedAt: askedAt, contact, store.state)
+            writeCluster(at: now)
+        }
+        let freshness = store.updateFreshness(from: scheduler, demand, at: now)
+        nextExpiry = freshness.nextExpiry
+        store.state.status = contact.status ?? (freshness.isLate ? .stale : .live)
+        store.state.endpoint = store.state.endpoints[contact.endpoint]
+        store.state.interval = demand.interval
+        store.state.wantedQueues = demand.page
+        store.state.selected = demand.selected
+        store.state.hasManyQueues = store.hasManyQueues
+        survey?.evaluate(&store.state, scheduler, at: now)
+    }
+}
+
+extension Answer {
+    /// How long the broker has taken for an answer that may not come from the management API.
+    fileprivate var work: Duration? {
+        if case .counts(let counted?) = self { counted.counts.replyTime } else { nil }
     }
 }

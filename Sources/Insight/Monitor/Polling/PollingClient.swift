@@ -49,13 +49,11 @@ package final class PollingClient: Sendable {
         self.endpoints = endpoints
         self.publish = publish
         timelines = endpoints.map { _ in TimelineReader() }
-        var core = MonitorCore(
+        initial = MonitorCore(
             addresses: endpoints.map(\.address), interval: interval, visible: visible, queues: queues,
+            countsQueues: countsQueues,
+            asksNodes: asksNodes && endpoints.allSatisfy { $0 is any NodeAsking }, diagnosis: diagnosis,
             wallClock: Date().timeIntervalSince1970)
-        core.counting.isAllowed = countsQueues
-        core.mayAskNodes = asksNodes && endpoints.allSatisfy { $0 is any NodeAsking }
-        if let diagnosis { core.beginDiagnosis(diagnosis) }
-        initial = core
         (events, inbox) = AsyncStream.makeStream()
     }
 
@@ -92,43 +90,33 @@ package final class PollingClient: Sendable {
     package func run() async {
         await withDiscardingTaskGroup { group in
             var core = initial
-            var timers: (poller: Task<Void, Never>?, nodes: Task<Void, Never>?, held: Task<Void, Never>?)
-            var (nodesWake, publisher) = (Duration.zero, Publisher())
+            var timer: (time: Duration, task: Task<Void, Never>)?
             inbox.yield(.started)
             for await event in events {
                 // Filtering all queues may take longer than typing the next letter.
                 if case .command(.focus(let focus)) = event, focus != latestFocus.withLock({ $0 }) { continue }
-                let before = core.urgent
-                let actions = core.apply(event, at: now)
-                current.withLock { $0 = core.poller.endpoint }
-                for action in actions {
-                    switch action {
-                    case .fetch(let request): group.addTask { await self.fetch(request) }
-                    case .keep: break
-                    case .wake(let time):
-                        timers.poller?.cancel()
-                        timers.poller = wakeTask(at: time)
-                    case .ask(let question):
-                        group.addTask { [endpoints, inbox] in
-                            inbox.yield(.heard(question, await question.ask(endpoints[question.endpoint])))
-                        }
-                    case .wakeNodes(let time):
-                        guard time < nodesWake || nodesWake <= core.state.time else { break }
-                        timers.nodes?.cancel()
-                        (timers.nodes, nodesWake) = (wakeTask(at: time), time)
+                let now = now
+                let output = core.apply(event, at: now)
+                let place = core.contact.endpoint
+                current.withLock { $0 = place }
+                let call = Query.Call(
+                    endpoint: endpoints[place], timeline: timelines[place],
+                    sinceTimeline: core.cluster.timelineAskedAt.map { now - $0 },
+                    recounts: core.cluster.precautions.recounts)
+                for request in output.requests { group.addTask { await self.send(request, call) } }
+                for question in output.questions {
+                    group.addTask { [endpoints, inbox] in
+                        inbox.yield(.heard(question, await question.ask(endpoints[question.endpoint])))
                     }
                 }
-                switch publisher.decide(after: event, core, isUrgent: core.urgent != before) {
-                case .publish:
-                    timers.held.take()?.cancel()
-                    publish(core.state)
-                case .hold(let time): timers.held = wakeTask(at: time)
-                case .skip: break
+                if case .woken = event, timer.map({ $0.time <= now }) == true { timer = nil }
+                if output.wakeAt != timer?.time {
+                    timer?.task.cancel()
+                    timer = output.wakeAt.map { ($0, wakeTask(at: $0)) }
                 }
+                if output.publishes { publish(core.state) }
             }
-            timers.poller?.cancel()
-            timers.nodes?.cancel()
-            timers.held?.cancel()
+            timer?.task.cancel()
             group.cancelAll()
         }
     }
@@ -142,14 +130,13 @@ package final class PollingClient: Sendable {
         }
     }
 
-    private func fetch(_ request: Poller.Request) async {
-        let call = Query.Call(
-            endpoint: endpoints[request.endpoint], timeline: timelines[request.endpoint],
-            sinceKept: request.keptFrom.map { now - $0 }, now: { [origin] in origin.duration(to: .now) })
-        do throws(EndpointError) {
-            inbox.yield(.finished(request.id, .success(try await request.query.fetch(call))))
-        } catch {
-            inbox.yield(.finished(request.id, .failure(error)))
+    private func send(_ request: Scheduler.Request, _ call: Query.Call) async {
+        let times = ReplyTimes()
+        let result = await ReplyTimes.current.withValue(times) { () async -> Result<Answer, EndpointError> in
+            do throws(EndpointError) { return .success(try await request.query.ask(call)) } catch {
+                return .failure(error)
+            }
         }
+        inbox.yield(.finished(request.id, result, replyTimes: times.all))
     }
 }

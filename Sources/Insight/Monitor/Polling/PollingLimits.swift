@@ -12,29 +12,24 @@ package enum PollingLimits {
     package static let minRemoteListInterval: Duration = .seconds(5)
     /// The longest interval; slow replies do not extend an interval further.
     package static let maxInterval: Duration = .seconds(60)
-    /// A remote list's interval is at least this many times its reply time.
-    static let remoteListReplyShare = 10
-    /// The same for the counts of all queues from Prometheus. They get half of the console's tenth of a core.
-    static let metricsReplyShare = 20
-    /// The same for the counts of all queues from the management API. They decide only the order of the rows.
-    static let listedCountsReplyShare = 30
-    /// The shortest interval for those counts.
+    /// A remote list's interval is at least this many times its cost. See ``Pace/costFactor``.
+    static let listCostFactor = 10
+    /// The same for the counts of all queues, and for a list that does not fit one page.
+    static let longListCostFactor = 40
+    /// The shortest interval for the counts of all queues from the management API. They decide only the order of the rows.
     static let minListedCountsInterval: Duration = .seconds(15)
-    /// After this time no more rows of one request are read, so that those already read reach the screen.
-    static let maxRowsTime: Duration = .seconds(2)
     /// Figures of a row that are older than this are dropped.
     static let detailsLifetime: Duration = .seconds(90)
     /// Above this number of rows with figures, only those of the page keep them.
     static let maxDetails = 2_000
-    /// Every interval is at least this many times the reply time.
-    static let replyShare = 2
+    /// Every interval is at least this many times the cost of an answer.
+    static let costFactor = 2
     /// How often the timeline of the engine in this process is requested.
     package static let embeddedTimelineInterval: Duration = .milliseconds(250)
     /// How often the timeline of another Warren is requested.
     package static let remoteTimelineInterval: Duration = .seconds(1)
-    /// How many times less often a timeline is requested while hidden. The requests go on, because a report of a
-    /// loss needs the time before the loss.
-    static let hiddenTimelineFactor = 4
+    /// Bindings and consumers change seldom.
+    static let wiringInterval: Duration = .seconds(20)
     /// The shortest interval for the leaders of queues.
     static let leadershipInterval: Duration = .seconds(1)
     /// How many times less often a resource is requested while hidden.
@@ -43,14 +38,12 @@ package enum PollingLimits {
     static let minRetry: Duration = .seconds(1)
     /// The wait before an endpoint that refused the user is tried again: faster attempts could lock the account.
     static let refusedRetry: Duration = .seconds(30)
-    /// A request may be early by this share of its interval, to be sent together with others.
-    static let joiningShare = 0.02
-    /// How long an answer waits at most for the others of its refresh, to be published with them.
-    static let gatheringTime: Duration = .milliseconds(250)
-    /// Requests in flight at once.
-    static let requestsInFlight = 2
-    /// After a request has waited this long for its turn, it goes before all others.
-    static let maxQueueTime: Duration = .seconds(5)
+    /// The wait after a broker has throttled a request without naming a time.
+    static let throttledRetry: Duration = .seconds(2)
+    /// A query that is needed once is tried again after this time, and each further failure adds as much.
+    static let singleRetry: Duration = .seconds(15)
+    /// The same for a repeated query without an answer, unless its interval is shorter.
+    static let listRetry: Duration = .seconds(5)
     /// A sample is stale once it is older than this many intervals.
     static let missedRefreshes = 2
 }

@@ -1,4 +1,3 @@
-import WarrenDiagnosis
 package import WarrenManagementModel
 
 /// What connects exchanges, queues and clients: the bindings and the consumers. Both change seldom, and brokers send
@@ -18,12 +17,16 @@ package struct Wiring: Equatable, Sendable, Codable {
     /// Why the consumers are unknown; nil if they were read.
     package private(set) var consumersGap: String?
 
-    package init(bindings: [BindingInfo]?, consumers: [ConsumerInfo]) {
+    /// A list is nil if the broker has refused it.
+    package init(bindings: [BindingInfo]?, consumers: [ConsumerInfo]?) {
+        if consumers == nil { consumersGap = "consumers not listed" }
         hasAllBindings = bindings != nil
         for binding in bindings ?? [] where !binding.source.isEmpty {
             self.bindings[ObjectID(vhost: binding.vhost, name: binding.source), default: []].append(binding)
         }
-        for consumer in consumers { if let id = consumer.queue { self.consumers[id, default: []].append(consumer) } }
+        for consumer in consumers ?? [] {
+            if let id = consumer.queue { self.consumers[id, default: []].append(consumer) }
+        }
     }
 
     /// The bindings that leave an exchange; nil if they are unknown.
@@ -34,13 +37,6 @@ package struct Wiring: Equatable, Sendable, Codable {
     /// The consumers of a queue; nil if they are unknown, or if the queue counts another number by now.
     package func consumers(of queue: QueueInfo) -> [ConsumerInfo]? {
         consumers[queue.id].flatMap { $0.count == queue.consumers ? $0 : nil }
-    }
-
-    /// What it tells the diagnosis.
-    fileprivate var readings: [Reading] {
-        guard hasAllBindings else { return [] }
-        return [.bindings(Array(bindings.values.joined()))]
-            + (consumersGap == nil ? [.consumers(Array(consumers.values.joined()))] : [])
     }
 
     /// - Throws: If the broker does not answer. A part that it refuses is left out.
@@ -81,11 +77,4 @@ package struct Wiring: Equatable, Sendable, Codable {
             return nil
         }
     }
-}
-
-extension PolledList<Wiring> {
-    package static let wiring = Self(
-        "wiring", minInterval: .seconds(20), rowCount: { $0.bindings.values.reduce(0) { $0 + $1.count } },
-        readings: { $0.readings },
-        fetch: { endpoint, vhost throws(EndpointError) in try await Wiring.read(endpoint, vhost: vhost) })
 }

@@ -5,7 +5,7 @@ import WarrenManagementModel
 package struct DiagnosisOptions: Sendable {
     /// See ``Diagnosis/Diagnosis/init(patience:wallClock:)``.
     package var patience: Seconds
-    /// Whether every list is read as often as it changes, for a short check. Otherwise they are read about half as often.
+    /// For a short check: every list is read as often as it changes, and single objects without a pause.
     package var isHurried = false
     /// Gets every step, for a recording.
     package var observer: (@Sendable (DiagnosisStep) -> Void)?
@@ -14,77 +14,261 @@ package struct DiagnosisOptions: Sendable {
     package init(patience: Seconds = Diagnosis.defaultPatience) { self.patience = patience }
 }
 
-/// Decides what to read for the diagnosis, on every panel. A list that a panel has just read is not read again.
+/// Runs a diagnosis: says what it needs, passes the answers on to it, and tells it which of them are missing.
 struct Survey: Sendable {
-    /// What one round has read.
-    struct Round: Sendable {
-        var readings: [(reading: Reading, at: Duration)] = []
-        /// How long each list took. One that the broker does not have is asked for seldom.
-        var replyTimes: [Source: Duration] = [:]
-        var absent: Set<Source> = []
-        /// Why the queues could not be read.
-        var queuesError: EndpointError?
-    }
-
-    /// How many milliseconds of RabbitMQ's time the requests for single objects may take in one round. The past of a queue
-    /// takes about 4.
-    private static let budget = 160
-    /// So many rounds follow each other at once at the start, while there are objects to read.
-    private static let firstRounds = 4
+    /// Trends need a few readings soon after the start, so lists are read more often for this long.
+    private static let earlyTime = Duration.seconds(20)
+    /// Lists with a shorter interval than this have figures. The others have settings.
+    private static let settingsInterval = Duration.seconds(30)
+    /// See ``Pace/costFactor``.
+    private static let costFactors = (urgent: PollingLimits.longListCostFactor, figures: 150, settings: 500)
     /// A timeline ends after two minutes without a value.
-    private static let maxPause = Duration.seconds(100)
-    private static let absentPause = Duration.seconds(300)
+    private static let maxFiguresInterval = Duration.seconds(100)
+    private static let maxSettingsInterval = Duration.seconds(600)
+    /// For a list that the broker does not have.
+    private static let absentInterval = Duration.seconds(300)
+    /// A list is overdue when it is this much later than it may be on the screen.
+    private static let grace = Duration.seconds(10)
 
-    let options: DiagnosisOptions
-    /// Whether the queues fill more than one page.
-    var isScreened = false
-    private(set) var requests: [Request] = []
+    private let options: DiagnosisOptions
+    private var diagnosis: Diagnosis
+    private var objects = ObjectQueue()
+    /// The query for each list, and how often the diagnosis needs it.
+    private var lists: [Source: (query: Query, pace: Pace)] = [:]
+    private var absent: Set<Source> = []
     private var readAt: [Source: Duration] = [:]
-    private var pauses: [Source: Duration] = [:]
-    private var rounds = 0
+    /// The time between two looks at the figures.
+    private var tick = PollingLimits.minRemoteListInterval
+    private var evaluatedAt = Duration.zero
+    /// Whether there are readings that should not wait for the next regular evaluation.
+    private(set) var hasNews = false
 
-    init(_ options: DiagnosisOptions) { self.options = options }
+    // What the diagnosis was last told.
+    private var traits: BrokerTraits?
+    private var contactFailure: String?
+    private var nodes: [NodeReport]?
+    private var nodesError: EndpointError?
+    private var overdue: [Source] = []
+    private var backlogs: [Backlog] = []
 
-    /// The lists to read in a round that begins now. `tick` is the time between two rounds.
-    func due(at now: Duration, tick: Duration) -> [Source] {
-        Source.allCases.filter { source in
-            guard source != .nodes, source != .settings || isScreened else { return false }
-            let usual = source.interval * (options.patience / Diagnosis.defaultPatience)
-            // Trends need a few readings soon after the start.
-            let isEarly = (options.isHurried || now < .seconds(20)) && source.interval < .seconds(30)
-            let interval = max(
-                isEarly || tick < .seconds(2) ? min(usual, tick * 2 - .seconds(1)) / (isEarly ? 2 : 1) : usual,
-                pauses[source] ?? .zero)
-            return readAt[source].map { now - $0 >= max(interval, tick) - tick / 4 } ?? true
+    init(_ options: DiagnosisOptions, wallClock: Seconds) {
+        self.options = options
+        diagnosis = Diagnosis(patience: options.patience, wallClock: wallClock)
+        options.observer?(.begin(wallClock: wallClock))
+    }
+
+    // MARK: Needs
+
+    func isEarly(at now: Duration) -> Bool { options.isHurried || now < Self.earlyTime }
+
+    /// The lists. They change only with the arguments, and after an ``Answer/absent(_:)``.
+    mutating func listNeeds(_ broker: Circumstances, vhost: String?, isEarly: Bool) -> [Need] {
+        let capabilities = broker.capabilities
+        tick = max(
+            capabilities.statisticsInterval,
+            capabilities.isEmbedded ? PollingLimits.defaultInterval : PollingLimits.minRemoteListInterval)
+        var needs: [Need] = []
+        for source in Source.allCases {
+            let pace = pace(of: source, isEarly: isEarly, isEmbedded: capabilities.isEmbedded)
+            lists[source] = query(for: source, broker, vhost: vhost).map { ($0, pace) }
+            if let query = lists[source]?.query { needs.append(Need(query: query, priority: .background, pace: pace)) }
+        }
+        if capabilities.product == .rabbitMQ, capabilities.user?.has(.monitoring) == false {
+            needs.append(Need(query: .alarms, priority: .nodes, pace: Pace(interval: tick)))
+        }
+        return needs
+    }
+
+    /// The next single objects.
+    mutating func objectNeeds(roundTrip: Duration, queueCount: Int, at now: Duration) -> [Need] {
+        let batchSize =
+            traits?.isRabbitMQ == true ? ObjectQueue.minBatchSize(roundTrip: roundTrip, queueCount: queueCount) : nil
+        objects.admit(minBatchSize: batchSize, isRationed: !options.isHurried, at: now.rounded(.down, to: tick))
+        return objects.admitted.map { Need(query: $0, priority: .background, pace: nil) }
+    }
+
+    /// Where it can, it chooses the query that a panel would send.
+    private func query(for source: Source, _ broker: Circumstances, vhost: String?) -> Query? {
+        switch source {
+        case .overview: .overview
+        case .nodes: .nodes
+        case .vhosts: .vhosts
+        case .queues where !broker.long.contains(.queues): .allQueues
+        case .queues where vhost == nil && broker.counting != .off && broker.capabilities.product == .rabbitMQ:
+            .counts(vhost: nil)
+        case .queues where vhost == nil && broker.counting == .prometheus: .counts(vhost: nil)
+        case .settings where !broker.long.contains(.queues): nil
+        case .exchanges where !broker.long.contains(.exchanges): .exchanges(vhost: nil)
+        case .connections where !broker.long.contains(.connections): .connections(vhost: nil)
+        case .channels where !broker.long.contains(.channels): .channels(vhost: nil)
+        default: .survey(source)
         }
     }
 
-    mutating func note(_ source: Source, readAt time: Duration) { readAt[source] = time }
-
-    /// Makes every list due, as after a change by the user.
-    mutating func refresh() { readAt = readAt.filter { pauses[$0.key] ?? .zero > $0.key.interval } }
-
-    /// Stretches the interval of each list by what it has cost the broker.
-    mutating func finish(_ round: Round) {
-        for (source, time) in round.replyTimes {
-            let pause =
-                time * (source == .queues || options.isHurried ? 30 : source.interval < .seconds(30) ? 150 : 500)
-            pauses[source] =
-                round.absent.contains(source)
-                ? Self.absentPause : min(pause, source.interval < .seconds(30) ? Self.maxPause : Self.absentPause * 2)
-        }
-        (rounds, requests) = (rounds + 1, [])
+    private func pace(of source: Source, isEarly: Bool, isEmbedded: Bool) -> Pace {
+        guard !absent.contains(source) else { return Pace(interval: Self.absentInterval) }
+        let usual = max(
+            tick, (source.interval * (options.patience / Diagnosis.defaultPatience)).rounded(.down, to: tick))
+        var pace =
+            source.interval < Self.settingsInterval
+            ? Pace(
+                interval: isEarly ? tick : usual, costFactor: Self.costFactors.figures,
+                maxInterval: Self.maxFiguresInterval)
+            : Pace(interval: usual, costFactor: Self.costFactors.settings, maxInterval: Self.maxSettingsInterval)
+        if isEmbedded { pace.interval = tick }
+        if options.isHurried || source == .queues { pace.costFactor = Self.costFactors.urgent }
+        return pace
     }
 
-    /// Takes as many of the diagnosis's requests as one round allows. Returns whether that round should begin at once.
-    mutating func plan(_ wanted: [Request]) -> Bool {
-        var left = Self.budget
-        requests = Array(
-            wanted.prefix { request in
-                left -= request.isForPast ? 4 : 1
-                return left >= 0
-            })
-        return rounds <= Self.firstRounds && requests.contains(where: \.isForPast)
+    // MARK: Answers
+
+    /// Whether a query reads the queues for the diagnosis.
+    func readsQueues(with query: Query) -> Bool { lists[.queues]?.query == query }
+
+    /// - Parameter isDivided: Whether the nodes behind the address contradict each other.
+    mutating func receive(_ answer: Answer, to query: Query, isDivided: Bool, at now: Duration) {
+        if case .absent(let source) = answer {
+            absent.insert(source)
+        } else if case .survey(let source) = query {
+            absent.remove(source)
+        }
+        let source = lists.first { $0.value.query == query }?.key
+        if let source { readAt[source] = now }
+        guard source != nil || query == .alarms || objects.admitted.contains(query) else { return }
+        guard source != .queues || !isDivided else {
+            return tell(.failed(.queues, reason: "the nodes behind this address give conflicting answers"), at: now)
+        }
+        let readings = answer.readings
+        for reading in readings { tell(reading, at: now) }
+        objects.finish(query, with: readings)
+    }
+
+    /// A query without any answer is sent again, and its list becomes overdue meanwhile.
+    mutating func receive(_ error: EndpointError, to query: Query, at now: Duration) {
+        if case .histories = query { return objects.finish(query, with: []) }
+        if case .object(let request) = query { return receive(error, to: request, at: now) }
+        guard !error.isTemporary else { return }
+        // The state of the nodes has other witnesses too, so it is told with the evaluation.
+        guard let source = lists.first(where: { $0.value.query == query })?.key, source != .nodes else { return }
+        tell(.failed(source, reason: error.message), at: now)
+    }
+
+    /// A queue stays unread until the broker has answered or refused, because nothing else would ask for it again.
+    private mutating func receive(_ error: EndpointError, to request: Request, at now: Duration) {
+        if error.isTemporary { return objects.postpone(request, at: now) }
+        if !error.isRefusal {
+            tell(.detailFailed(reason: error.reason), at: now)
+            if case .queue = request { return objects.postpone(request, at: now) }
+        }
+        objects.finish(.object(request), with: [])
+        tell(.unanswered(request), at: now)
+    }
+
+    private mutating func tell(_ reading: Reading, at now: Duration) {
+        options.observer?(.record(reading, at: now / .seconds(1)))
+        diagnosis.record(reading, at: now / .seconds(1))
+        switch reading {
+        case .overview, .userConnections, .links: if isEarly(at: now) { hasNews = true }
+        default: hasNews = true
+        }
+    }
+
+    // MARK: Evaluation
+
+    /// When the diagnosis is due even if no answer comes.
+    var nextEvaluation: Duration { evaluatedAt + (options.isHurried ? PollingLimits.defaultInterval : tick * 1.5) }
+
+    /// Brings the problems of a state up to date with its figures.
+    mutating func evaluate(_ state: inout MonitorState, _ scheduler: Scheduler, at now: Duration) {
+        tellOfCluster(state, at: now)
+        let late = state.isPaused ? overdue : Source.allCases.filter { isOverdue($0, scheduler, at: now) }
+        if late != exchange(&overdue, with: late) { tell(.overdue(late), at: now) }
+        let shown = state.backlogs
+        if shown != exchange(&backlogs, with: shown) { tell(.backlogs(shown), at: now) }
+        let isDue = !state.isPaused && now >= min(nextEvaluation, evaluatedAt.rounded(.down, to: tick) + tick)
+        guard hasNews || isDue else { return }
+        hasNews = false
+        evaluatedAt = now
+        options.observer?(.evaluate(at: now / .seconds(1)))
+        diagnosis.evaluate(at: now / .seconds(1))
+        state.problems = diagnosis.log
+        objects.replaceWaiting(by: diagnosis.requests, at: now)
+    }
+
+    private func isOverdue(_ source: Source, _ scheduler: Scheduler, at now: Duration) -> Bool {
+        guard let (query, pace) = lists[source] else { return false }
+        let slot = scheduler[query]
+        // A refusal is an answer, and is reported as such.
+        if let error = slot.error { return error.isTemporary }
+        guard let readAt = readAt[source] else {
+            return slot.isInFlight
+                && slot.sentAt.map { now > scheduler.expiry(ofAnswerAt: $0, interval: .zero) + Self.grace } == true
+        }
+        let interval = scheduler.interval(of: query, at: pace)
+        return now > scheduler.expiry(ofAnswerAt: readAt, interval: interval) + Self.grace
+    }
+
+    /// Tells the diagnosis what kind of broker it looks at. That must come before the lists.
+    mutating func meet(_ broker: EndpointCapabilities, at now: Duration) {
+        let new = BrokerTraits(broker)
+        if new != exchange(&traits, with: new) { tell(.broker(new), at: now) }
+    }
+
+    private mutating func tellOfCluster(_ state: MonitorState, at now: Duration) {
+        let failure = state.status == .connecting ? contactFailure : state.status.error?.message
+        if failure != exchange(&contactFailure, with: failure) { tell(.contact(failure: failure), at: now) }
+        let reports = state.nodeReports
+        let error = state.nodes.error.flatMap { $0.isUnanswered ? nil : $0 }
+        guard reports != nodes || error != nodesError else { return }
+        nodes = reports
+        nodesError = error
+        if let reports { tell(.nodes(reports), at: now) }
+        if let error { tell(.failed(.nodes, reason: error.message), at: now) }
+    }
+}
+
+extension Answer {
+    /// What it tells the diagnosis. A part of a list tells nothing.
+    fileprivate var readings: [Reading] {
+        switch self {
+        case .readings(let readings): readings
+        case .absent(let source): [source.empty]
+        case .overview(let overview): [.overview(overview)]
+        case .vhosts(let vhosts): [.vhosts(vhosts)]
+        case .counts(let counted?): [.counts(counted.counts.entries)]
+        case .queues(let page) where page.isComplete: [.queues(page.items)]
+        case .exchanges(let page) where page.isComplete: [.exchanges(page.items)]
+        case .connections(let page) where page.isComplete: [.connections(page.items)]
+        case .channels(let page) where page.isComplete: [.channels(page.items)]
+        default: []
+        }
+    }
+}
+
+extension EndpointError {
+    /// Whether the broker has only not answered yet.
+    var isTemporary: Bool {
+        if case .throttled = self { return true }
+        return isUnanswered || self == .cancelled
+    }
+}
+
+extension MonitorState {
+    /// Nil before the first answer about the nodes.
+    var nodeReports: [NodeReport]? {
+        guard nodes.value != nil || !cluster.nodes.isEmpty else { return nil }
+        // The clock of Warren's own timeline is not that of the diagnosis.
+        return NodeReport.all(in: cluster, listed: nodes.value ?? [], areDated: clusterLog.isPolled)
+    }
+
+    /// The loaded queues that a problem may quote.
+    fileprivate var backlogs: [Backlog] {
+        guard !queues.isStale else { return [] }
+        let troubled = Set(problems.open.map(\.subject.id))
+        let selected = queue.isStale ? [] : [queue.value].compactMap { $0 }
+        let loaded = (queues.value?.items ?? []) + (counted?.offPage ?? []) + selected
+        return loaded.filter { $0.messagesReady != nil }.filter { $0.messages != 0 || troubled.contains($0.id) }
+            .map { Backlog($0, growth: history.trend(of: $0.id)?.rate) }
     }
 }
 
@@ -97,15 +281,6 @@ extension Source {
         case .consumers: .seconds(25)
         case .bindings: .seconds(30)
         case .policies, .limits, .settings: .seconds(60)
-        }
-    }
-}
-
-extension Request {
-    fileprivate var isForPast: Bool {
-        switch self {
-        case .queue, .channelPast, .vhostPast: true
-        case .userConnections, .links: false
         }
     }
 }

@@ -53,6 +53,12 @@ package protocol Inspecting: Sendable {
     /// Every queue of a vhost, or of all that the user may see, with its policy and without statistics.
     func everyQueue(vhost: String?) async throws(EndpointError) -> [QueueInfo]
 
+    /// The settings of every queue that the user may see.
+    func queueOutlines() async throws(EndpointError) -> [QueueOutline]
+
+    /// The counts of every queue that the user may see, from the management API. ``QueueCounting`` is cheaper where it works.
+    func queueCounts() async throws(EndpointError) -> [QueueCounts.Entry]
+
     /// The queues that hold messages, each only with its name, its number of messages and their bytes. It complements
     /// ``everyQueue(vhost:)`` in a tenth of the bytes of the whole statistics.
     func queueContents(vhost: String?) async throws(EndpointError) -> [QueueInfo]
@@ -77,6 +83,23 @@ extension Inspecting {
             queues += page.items
             if page.items.isEmpty || queues.count >= page.filteredCount { return queues }
             request.page += 1
+        }
+    }
+
+    /// For endpoints that cannot leave fields out.
+    package func queueOutlines() async throws(EndpointError) -> [QueueOutline] {
+        try await everyQueue(vhost: nil).map(QueueOutline.init)
+    }
+
+    /// For endpoints that cannot leave fields out.
+    package func queueCounts() async throws(EndpointError) -> [QueueCounts.Entry] { try await queueCountsByPage() }
+
+    /// The counts of all queues from their pages, of which only one is in memory at a time.
+    package func queueCountsByPage() async throws(EndpointError) -> [QueueCounts.Entry] {
+        try await everyPage(in: nil) { request throws(EndpointError) in
+            let page = try await queues(
+                QueuePageRequest(page: request.page, pageSize: EndpointCapabilities.largestPage))
+            return page.replacingItems(by: page.items.map { QueueCounts.Entry($0) })
         }
     }
 

@@ -87,3 +87,16 @@ package struct QueueCounts: Hashable, Sendable {
         self.replyTime = replyTime
     }
 }
+
+extension QueueCounts.Entry {
+    /// The counts in a queue's statistics.
+    package init(_ queue: QueueInfo) {
+        self.init(
+            queue.id, type: queue.type, ready: queue.messagesReady, unacknowledged: queue.messagesUnacknowledged,
+            consumers: queue.consumers)
+        total = queue.messages
+        guard let stats = queue.messageStats else { return }
+        delivered = stats.deliverGet?.value
+        settled = [stats.ack, stats.deliverNoAck, stats.getNoAck].reduce(0) { $0 &+ ($1?.value ?? 0) }
+    }
+}

@@ -4,6 +4,9 @@ package protocol Surveying: Sendable {
     /// - Throws: ``EndpointError/notFound(_:)`` if there is no such queue.
     func queueWithPast(_ id: QueueID) async throws(EndpointError) -> (queue: QueueInfo, past: KeptCounters)
 
+    /// The same for several queues in one request, but without their consumers and owners. The result may lack any of them.
+    func queuesWithPast(_ ids: [QueueID]) async throws(EndpointError) -> [(queue: QueueInfo, past: KeptCounters)]
+
     /// The samples of a channel's last ten minutes.
     /// - Throws: ``EndpointError/notFound(_:)`` if it is closed.
     func past(ofChannel name: String) async throws(EndpointError) -> KeptCounters

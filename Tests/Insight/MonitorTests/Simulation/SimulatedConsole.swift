@@ -35,7 +35,9 @@ struct SimulatedConsole: CustomStringConvertible {
 
     private var random: SplitMix64
     private var pending: [(at: Double, event: MonitorCore.Event)] = []
-    private var wakes: (poller: Double?, nodes: Double?)
+    private var wakeAt: Double?
+    /// What the monitor has requested while it held the lists.
+    private(set) var sentWhileHeld: Set<Query> = []
     private var turn = 0
 
     init(seed: UInt64) {
@@ -56,8 +58,7 @@ struct SimulatedConsole: CustomStringConvertible {
         (isMonitoring, hasPrometheus) = (!chance(6), !chance(3))
         core = MonitorCore(
             addresses: (0..<(addresses == .all ? 3 : 1)).map { "http://mq\($0)" }, interval: .seconds(1),
-            visible: [.overview, .nodes, .queues], queues: QueuePageRequest())
-        core.mayAskNodes = true
+            visible: [.overview, .nodes, .queues], queues: QueuePageRequest(), asksNodes: true)
         (now, self.random, pending) = (start, random, [(start, .started)])
     }
 
@@ -70,38 +71,31 @@ struct SimulatedConsole: CustomStringConvertible {
     /// The time of the history for milliseconds of the monitor.
     func time(_ milliseconds: Double) -> Double { start + milliseconds / 1_000 }
 
-    /// Runs until a time.
-    mutating func run(until end: Double) {
-        while true {
+    /// Runs until a time, or for a number of events.
+    mutating func run(until end: Double, events: Int = .max) {
+        for _ in 0..<events {
             let place = pending.indices.min { pending[$0].at < pending[$1].at }
-            var next = [place.map { pending[$0].at }, wakes.poller, wakes.nodes].compactMap { $0 }.min() ?? .infinity
+            var next = [place.map { pending[$0].at }, wakeAt].compactMap { $0 }.min() ?? .infinity
             let due = next
             if let gap, gap.kind == .suspended, gap.times.contains(next) { next = gap.times.upperBound }
             guard next <= end else { return }
             var event = MonitorCore.Event.woken
             if let place, pending[place].at == due {
                 event = pending.remove(at: place).event
-            } else if wakes.poller == due {
-                wakes.poller = nil
-            } else {
-                wakes.nodes = nil
             }
             now = max(now, next)
-            for action in core.apply(event, at: .microseconds(Int(((now - start) * 1e6).rounded(.up)))) {
-                perform(action)
-            }
+            perform(core.apply(event, at: .microseconds(Int(((now - start) * 1e6).rounded(.up)))))
         }
     }
 
-    private mutating func perform(_ action: Poller.Action) {
-        switch action {
-        case .keep: break
-        case .wake(let time): wakes.poller = start + time / .seconds(1) + 0.001
-        case .wakeNodes(let time): wakes.nodes = min(wakes.nodes ?? .infinity, start + time / .seconds(1) + 0.001)
-        case .fetch(let request):
-            let reply = answer(request)
+    private mutating func perform(_ output: MonitorCore.Output) {
+        wakeAt = output.wakeAt.map { start + $0 / .seconds(1) + 0.001 }
+        for request in output.requests {
+            if core.cluster.precautions.holdsLists { sentWhileHeld.insert(request.query) }
+            let reply = answer(request.query)
             pending.append((reply.at, .finished(request.id, reply.result)))
-        case .ask(let question):
+        }
+        for question in output.questions {
             let reply = answer(question)
             switch reply.result {
             case .success(let answer): pending.append((reply.at, .heard(question, answer)))
@@ -120,14 +114,14 @@ struct SimulatedConsole: CustomStringConvertible {
         Reply(at: time, result: .failure(.forbidden("the list of nodes", tagNeeded: "monitoring")))
     }
 
-    private mutating func answer(_ request: Poller.Request) -> Reply<any Sendable> {
-        let (history, broker, node) = (history, capabilities, node(behind: request.endpoint))
-        switch request.resource {
-        case .capabilities: return send(to: node, history.overview).map { _ in broker }
-        case .overview: return send(to: node, history.overview).map { $0 }
-        case .nodes: return send(to: node, isMonitoring ? history.nodesWithStatistics : forbidden).map { $0 }
-        case .queues: return send(to: node, history.queues).map { Page(whole: $0) }
-        default: return send(to: node, history.overview).map { _ in [VhostInfo]() }
+    private mutating func answer(_ query: Query) -> Reply<Answer> {
+        let (history, broker, node) = (history, capabilities, node(behind: core.contact.endpoint))
+        switch query {
+        case .capabilities: return send(to: node, history.overview).map { _ in .capabilities(broker) }
+        case .overview: return send(to: node, history.overview).map(Answer.overview)
+        case .nodes: return send(to: node, isMonitoring ? history.nodesWithStatistics : forbidden).map(Answer.nodes)
+        case .queues: return send(to: node, history.queues).map { .queues(Page(whole: $0)) }
+        default: return send(to: node, history.overview).map { _ in .vhosts([]) }
         }
     }
 

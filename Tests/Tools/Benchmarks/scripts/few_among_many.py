@@ -7,9 +7,9 @@ messages each, and 20 queues with 5 messages whose consumer has held one for two
 RabbitMQ's page of queues sorted by size, and the console's overview. The broker's CPU is what it uses above the mean of the
 idle periods before and after each of them, from the watcher's start on.
 
-Takes a quarter of an hour. Needs pika and tmux.
+Takes 20 minutes. Needs pika and tmux.
 """
-import argparse, contextlib, os, re, resource, shlex, subprocess, tempfile, time
+import argparse, contextlib, os, re, resource, shlex, subprocess, tempfile, threading, time
 
 from console import cpu
 from many_queues import RabbitMQ, connect, start, web_page
@@ -42,7 +42,7 @@ def set_up(port):
 def overview(command):
     """Gives a function for the number of problems in the header."""
     def tmux(*words):
-        return subprocess.check_output(["tmux", "-u", "-L", f"warren-bench-{os.getpid()}", *words], text=True)
+        return subprocess.check_output(["tmux", "-u", "-L", f"warren-bench-{threading.get_native_id()}", *words], text=True)
 
     tmux("new-session", "-d", "-x", "160", "-y", "48", "exec " + shlex.join(command))
     try:
@@ -67,6 +67,7 @@ def main():
     parser.add_argument("--warren", default=".build/release/warren")
     parser.add_argument("--old", help="an earlier build of `warren`, to compare")
     parser.add_argument("--seconds", type=float, default=120, help="for each watcher")
+    parser.add_argument("--runs", type=int, default=3, help="of the console")
     options = parser.parse_args()
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     with tempfile.TemporaryDirectory(prefix="warren-") as home, contextlib.ExitStack() as stack:
@@ -75,7 +76,8 @@ def main():
         _connections = set_up(broker["amqp"])
         address = ["--connect", f"http://127.0.0.1:{broker['http']}"]
         watchers = {
-            "web page": web_page(broker["http"], ""), "console": overview([options.warren, *address]),
+            "web page": web_page(broker["http"], ""),
+            **{f"console, run {run + 1}": overview([options.warren, *address]) for run in range(options.runs)},
             "console, --metrics off": overview([options.warren, *address, "--metrics", "off"]),
             **({"earlier console": overview([options.old, *address])} if options.old else {})}
 

@@ -166,7 +166,7 @@ extension Form {
 
     /// Sets a new topic permission of a cell, or changes a known one.
     static func topicPermission(_ cell: PermissionCell, _ known: TopicPermissionInfo?, at now: Duration) -> Form {
-        let topicExchanges = Names(resources: [.list(.exchanges)]) { _, _, monitor in
+        let topicExchanges = Names(resources: [.exchanges]) { _, _, monitor in
             (monitor.exchanges.value?.items ?? []).filter { $0.vhost === cell.vhost && $0.type == "topic" }.map(\.name)
         }
         return Form(

@@ -4,7 +4,7 @@ import WarrenChanges
 package struct UsersPanel: ListPanel {
     package static let title = PanelTitle(tab: "Users", summary: "users: passwords, tags and limits")
     package static let needs: [Precondition] = [.tag(.administrator)]
-    package static let polls: Set<Resource> = [.list(.users), .list(.channels)]
+    package static let polls: Set<Resource> = [.list(.users), .channels]
     package static let isPerVhost = false
     package static let actions = PanelActions(
         both: [.editUser, .userPermissions, .deleteUser], list: [.addUser, .addWatcher])

@@ -1,7 +1,7 @@
 /// Every channel.
 package struct ChannelsPanel: ListPanel {
     package static let title = PanelTitle(tab: "Channels", key: "5", summary: "every channel")
-    package static let polls: Set<Resource> = [.list(.channels)]
+    package static let polls: Set<Resource> = [.channels]
     package static let actions = PanelActions(both: [.closeConnection])
 
     package static let listing = Listing(

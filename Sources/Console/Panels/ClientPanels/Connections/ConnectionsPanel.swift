@@ -1,7 +1,7 @@
 /// Every client connection.
 package struct ConnectionsPanel: ListPanel {
     package static let title = PanelTitle(tab: "Connections", key: "4", summary: "every client connection")
-    package static let polls: Set<Resource> = [.list(.connections), .list(.channels)]
+    package static let polls: Set<Resource> = [.connections, .channels]
     package static let actions = PanelActions(both: [.closeConnection])
 
     package static let listing = Listing(

@@ -3,7 +3,7 @@ import WarrenRecording
 /// The failover timeline of the cluster.
 package struct FailoverPanel: BackgroundPanel {
     package static let title = PanelTitle(tab: "Failover", key: "7", summary: "what happens when a node fails")
-    package static let polls: Set<Resource> = [.faults, .timeline, .leadership]
+    package static let polls: Set<Resource> = [.overview, .nodes, .faults, .timeline, .leadership]
     package static let noTarget = "no queue is selected"
     package static let actions = PanelActions(both: [
         .nextPane, .previousPane, .faultMenu, .restartNode, .watch, .probe,

@@ -1,7 +1,7 @@
 /// Every node.
 package struct NodesPanel: ListPanel {
     package static let title = PanelTitle(tab: "Nodes", key: "6", summary: "every node")
-    package static let polls: Set<Resource> = [.faults, .leadership]
+    package static let polls: Set<Resource> = [.overview, .nodes, .faults, .leadership]
     package static let isPerVhost = false
     package static let actions = PanelActions(both: [.rebalance, .faultMenu, .restartNode])
 

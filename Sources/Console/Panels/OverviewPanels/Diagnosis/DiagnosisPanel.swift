@@ -76,7 +76,7 @@ private struct ListedProblem: Sendable, Encodable {
                         ref: problem.ref, level: isMuted ? "muted" : severity.rawValue, kind: problem.kind.rawValue,
                         name: (problem.key == line.problem.key ? "" : "└ ") + problem.title,
                         vhost: problem.subject.vhost,
-                        age: problem.age(at: state.viewedAt) ?? "", words: problem.cause.summary,
+                        age: problem.age(at: state.viewedAt) ?? "", words: problem.summary,
                         role: isMuted ? .dim : severity.role)
                 }
             }
@@ -132,11 +132,7 @@ extension Remedy.Action {
 extension PanelContext {
     /// The problem of a row with its effects; nil if the row is no problem, or if that has ended.
     package func problem(at ref: ObjectRef) -> Verdict.Line? {
-        guard ref.panel == .diagnosis else { return nil }
-        let lines = verdict.alarms + verdict.notes + verdict.muted
-        func isIt(_ problem: Problem) -> Bool { ref.id.name.hasPrefix(problem.kind.rawValue) && problem.ref == ref }
-        return lines.first { isIt($0.problem) }
-            ?? lines.lazy.flatMap(\.effects).first(where: isIt).map { Verdict.Line(problem: $0) }
+        ref.panel == .diagnosis ? problems.lines[ref] : nil
     }
 
     /// The object that a row stands for.

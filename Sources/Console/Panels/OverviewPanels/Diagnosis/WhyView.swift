@@ -28,7 +28,7 @@ struct WhyView {
             isFocused: true, titleRole: line.severity.role)
         chart = problem.chart
         add(
-            cause.summary.capitalizedFirst(unless: cause.clients.map(\.name)) + ".", line.severity.role,
+            problem.summary.capitalizedFirst(unless: cause.clients.map(\.name)) + ".", line.severity.role,
             opens: problem.target)
         if let parent = state.monitor.problems.open.first(where: { $0.key == problem.parent }) {
             add("Caused by " + parent.sentence, opens: parent.ref)

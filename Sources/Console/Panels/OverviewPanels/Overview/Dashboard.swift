@@ -80,7 +80,7 @@ struct Dashboard: Sendable {
 
     private mutating func addRoutes(_ monitor: MonitorState, _ problems: ShownProblems) {
         let exchanges = monitor.exchanges.value?.items ?? []
-        let wiring = monitor[.wiring].value
+        let wiring = monitor.wiring.value
         let targets = Set(wiring?.bindings.values.joined().map(\.destinationID) ?? [])
         var rates: [ObjectRef: Double] = [:]
         var places: [ObjectRef: Int] = [:]

@@ -3,7 +3,7 @@ import WarrenRecording
 /// The broker at a glance, as a dashboard of boxes. One box has the focus, and the keys act on its selected row.
 package struct OverviewPanel: BackgroundPanel {
     package static let title = PanelTitle(tab: "Overview", key: "1", summary: "the broker at a glance")
-    package static let polls: Set<Resource> = [.list(.channels), .list(.exchanges), .list(.wiring)]
+    package static let polls: Set<Resource> = [.overview, .nodes, .channels, .exchanges, .wiring]
     package static let actions = PanelActions(
         list: [.nextBox, .previousBox, .chartSpan, .declareQueue, .filter, .undo, .mute] + rowActions.map(\.0))
 
@@ -113,7 +113,9 @@ package struct OverviewPanel: BackgroundPanel {
 
     /// The selected row of a box; by default the first.
     private static func selection(in box: DashboardBox, _ state: any PanelContext) -> ObjectRef? {
-        let (targets, chosen) = (box.view(state).targets, state[Self.self].chosenRows[box])
+        // Every key of the footer asks for this, and making the box of problems takes long.
+        let targets = box == .attention ? AttentionBox.targets(state) : box.view(state).targets
+        let chosen = state[Self.self].chosenRows[box]
         return chosen.flatMap { targets.contains($0) ? $0 : nil } ?? targets.first
     }
 
@@ -250,7 +252,7 @@ extension PanelContext {
 
     /// All loaded queues with their consumers, even if their list is filtered.
     fileprivate var loadedQueues: [QueueRow] {
-        let (wiring, context) = (monitor[.wiring].value, QueueContext(self))
+        let (wiring, context) = (monitor.wiring.value, QueueContext(self))
         let unlisted = (monitor.counted?.offPage ?? []).map { QueueRow($0, context) }
         return (queues.loaded.compactMap(\.queueRow) + unlisted).map { row in
             guard row.queue.consumers != 0, row.queue.consumerDetails == nil,

@@ -3,7 +3,7 @@ import WarrenTopology
 /// Every exchange, and the tree of their bindings.
 package struct ExchangesPanel: ListPanel {
     package static let title = PanelTitle(tab: "Exchanges", key: "3", summary: "every exchange")
-    package static let polls: Set<Resource> = [.list(.exchanges)]
+    package static let polls: Set<Resource> = [.exchanges]
     package static let actions = PanelActions(
         both: [.tree, .testRoute, .tail, .deleteExchange, .bind, .publish], list: [.declareExchange], detail: [.unbind])
 

@@ -4,7 +4,7 @@ import WarrenMessagesModel
 /// The one browser for the messages of a queue, a tail and a stream.
 package struct MessagesPanel: BackgroundPanel {
     package static let title = PanelTitle(tab: "Messages", summary: "the messages of a queue, a stream or a tail")
-    package static let polls: Set<Resource> = [.list(.exchanges)]
+    package static let polls: Set<Resource> = [.exchanges]
     package static let isPerVhost = false
     package static let noTarget = "no message has arrived"
     package static let actions = PanelActions(

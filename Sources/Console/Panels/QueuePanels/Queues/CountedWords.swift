@@ -56,11 +56,12 @@ extension MonitorState {
     /// Whether the lists are the same as in the previous state, with all that the rows of the queues are made of.
     package func hasSameLists(as old: MonitorState) -> Bool {
         history.queueUpdates == old.history.queueUpdates && queues.sampledAt == old.queues.sampledAt
-            && listedQueues == old.listedQueues && queues.value == old.queues.value
+            && pendingPurges == old.pendingPurges && listedQueues == old.listedQueues
+            && queues.value == old.queues.value
             && queue.value?.id == old.queue.value?.id
             && queue.value?.consumerDetails == old.queue.value?.consumerDetails
             && exchanges == old.exchanges && channels == old.channels
-            && problems.revision == old.problems.revision && self[.wiring].value == old[.wiring].value
+            && problems.revision == old.problems.revision && self.wiring.value == old.wiring.value
     }
 
     /// When the oldest counts in the list of queues were read.

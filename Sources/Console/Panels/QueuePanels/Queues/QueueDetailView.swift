@@ -81,7 +81,7 @@ enum QueueDetailView {
     private static func drawFigures(_ row: QueueRow, _ state: any PanelContext, _ canvas: inout Canvas) {
         let queue = row.queue
         let figures: [(String, String)] = [
-            ("state", queue.state ?? Figures.notProvided), ("ready", Figures.count(queue.messagesReady)),
+            ("state", queue.state ?? Figures.notProvided), ("ready", row.readyText),
             ("unacked", row.unackedText + (row.isStalled ? "!" : "")),
             ("consumers", Figures.count(queue.consumers)), ("bytes", Figures.bytes(queue.messageBytes)),
             ("memory", Figures.bytes(queue.memory)),

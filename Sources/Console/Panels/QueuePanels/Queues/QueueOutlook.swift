@@ -1,9 +1,6 @@
 /// Where the backlog of a queue is heading.
 package struct QueueOutlook: Sendable {
-    /// Nothing is forecast beyond a day.
-    private static let horizon = 86_400.0
-
-    /// The change of the ready messages per second; nil until enough samples are there.
+    /// The change of the ready messages per second over the last minute; nil until enough samples are there.
     let net: Double?
     /// Seconds until the queue is empty, or with a positive ``net`` reaches its length limit. Nil without a steady trend.
     private(set) var seconds: Double?
@@ -13,25 +10,17 @@ package struct QueueOutlook: Sendable {
 
     init(_ row: QueueRow) {
         isFull = row.overflows && row.problems.contains { $0.kind == .queueFull }
-        let trend = BacklogTrend(row.points, at: row.seenAt)
+        let trend = row.backlogTrend
         net = trend?.rate
         guard let trend, trend.isSteady else { return }
         // A stream keeps what was read, and delayed messages come back.
         guard !row.queue.isStream, row.queue.heldBack == 0, row.purpose != .delay else { return }
         isSteady = true
-        let rules = QueueRules(row.queue)
-        let bytesEach = both(row.queue.messageBytesReady, row.queue.messagesReady).flatMap {
-            $0 > 0 && $1 > 0 ? Double($0) / Double($1) : nil
-        }
-        let limit = [rules.maxLength.map(Double.init), both(rules.maxBytes, bytesEach).map { Double($0) / $1 }]
-            .compactMap { $0 }.min()
-        seconds = (trend.rate < 0 ? 0 : limit).map { ($0 - trend.ready) / trend.rate }.flatMap {
-            (1...Self.horizon).contains($0) ? $0 : nil
-        }
+        seconds = trend.secondsLeft
     }
 
-    /// "+131", "-2.0", "0".
-    package var netText: String { net.map { abs($0) < 0.1 ? "0" : Figures.signedRate($0) } ?? Figures.notProvided }
+    /// The change in a minute: "+131", "-2", "0".
+    package var netText: String { net?.asGrowth ?? Figures.notProvided }
 
     /// "full in 2m", "empty in 16m", "full", or nothing.
     package var text: String {
@@ -40,7 +29,9 @@ package struct QueueOutlook: Sendable {
     }
 
     /// Sorts the queues that are full first, then those that fill soonest, then those that take longest to drain.
-    var urgency: Double? { isFull ? 3 * Self.horizon : seconds.map { net ?? 0 > 0 ? 2 * Self.horizon - $0 : $0 } }
+    var urgency: Double? {
+        isFull ? 3 * Headroom.horizon : seconds.map { net ?? 0 > 0 ? 2 * Headroom.horizon - $0 : $0 }
+    }
 }
 
 extension QueueRow {

@@ -5,7 +5,7 @@ struct QueuePager: ListArranger {
     private static let fields = Array(QueueSortField.allCases)
 
     /// The further keys, by their columns. The broker cannot sort by these, so only the loaded queues are sorted.
-    private static let ofHistory = [("TREND", "trend"), ("NET/s", "net rate"), ("OUTLOOK", "outlook")]
+    private static let ofHistory = [("TREND", "trend"), ("NET/min", "net rate"), ("OUTLOOK", "outlook")]
 
     let sendsFilter = true
 

@@ -14,6 +14,9 @@ package final class QueueRow: Sendable {
     /// Its past figures, and when the newest were read.
     package let points: Ring<QueuePoint>
     package let seenAt: Duration
+    let backlogTrend: BacklogTrend?
+    /// Whether its count is from before a purge.
+    package let isPurgePending: Bool
 
     /// Nil unless other queues are folded into its row.
     let family: QueueFamily?
@@ -22,6 +25,8 @@ package final class QueueRow: Sendable {
 
     init(_ queue: QueueInfo, _ context: QueueContext, family: QueueFamily?) {
         self.family = family
+        backlogTrend = context.history.trend(of: queue.id)
+        isPurgePending = context.pendingPurges.contains(queue.id)
         (id, self.queue, points) = (queue.id, queue, context.history.queue(queue.id))
         // A row of a counted list gets its newest point when it is read, after the list.
         seenAt = max(context.listedAt, context.readAt?[id] ?? .zero)
@@ -64,6 +69,9 @@ package final class QueueRow: Sendable {
         return queue.shownType?.rawValue
     }
 
+    /// The ready messages: "753", or "753…" while the count after a purge is pending.
+    package var readyText: String { Figures.count(queue.messagesReady) + (isPurgePending ? "…" : "") }
+
     /// Unacknowledged deliveries and how many the consumers may hold: "50/50", "12/∞", or "3" if the limit is unknown.
     package var unackedText: String {
         let count = Figures.count(queue.messagesUnacknowledged)
@@ -79,6 +87,7 @@ package final class QueueRow: Sendable {
 package final class QueueContext {
     package let history: History
     let listedAt: Duration
+    let pendingPurges: Set<QueueID>
     /// When each row was read by itself; nil unless the list was made from counts.
     package let readAt: [QueueID: Duration]?
     package let log: ProblemLog
@@ -86,6 +95,7 @@ package final class QueueContext {
 
     package init(_ state: any PanelContext) {
         let monitor = state.monitor
+        pendingPurges = monitor.pendingPurges
         (history, listedAt, readAt) = (
             monitor.history, monitor.queues.sampledAt ?? monitor.time, monitor.counted?.readAt
         )

@@ -44,8 +44,8 @@ enum QueueRows {
             .count("READY", 6, 0, "messages waiting for a consumer") { $0.messagesReady }.field("ready").dimmedIfZero,
             by: .messagesReady
         ) {
-            $0.written { Figures.count($0.queue.messagesReady) + ($0.overflows ? "!" : "") }
-                .styled { $0.overflows ? $0.severity.role : nil }
+            $0.written { $0.readyText + ($0.overflows && !$0.isPurgePending ? "!" : "") }
+                .styled { $0.overflows ? $0.severity.role : nil }.styled(.stale, if: \.isPurgePending)
         },
         .init(ofRow: .folded("RETRY", "messages in its folded retry queues", \.family?.retries)),
         .init(ofRow: .folded("DEAD", "messages in its folded dead-letter queues", \.family?.deadLetters)),
@@ -58,8 +58,9 @@ enum QueueRows {
             }.trends { $0.trend(endingAt: $0.seenAt)($1) }),
         .init(
             ofRow: .number(
-                "NET/s", 6, 2, "change in ready messages per second, over the last minute", \.outlook.net
-            ).written(\.outlook.netText).dimmedIfZero.field("net")),
+                "NET/min", 7, 2, "change in ready messages over the last minute"
+            ) { $0.outlook.net.map { ($0 * Backlog.period).rounded() } }.written(\.outlook.netText).dimmedIfZero.field(
+                "net")),
         .init(
             ofRow: .number("OUTLOOK", 12, 5, "when it will be full or empty if the trend continues", \.outlook.urgency)
                 .aligned(right: false).written(\.outlook.text).styled(\.outlookRole)),

@@ -3,11 +3,15 @@ extension RowDescription {
 
     /// The explanation of a queue: its problems, or else what it is for, or else its figures. `replicas` are its members.
     init(_ row: QueueRow, replicas: [ReplicaStatus] = []) {
+        guard !row.isPurgePending else {
+            self.init(text: "\(row.id.name): purged; the broker has not reported the new count yet.", role: .text)
+            return
+        }
         let lags = MemberLag.all(replicas)
         let lag = lags.isEmpty ? nil : MemberLag.sentence(lags, members: replicas.count)
-        let first = row.problems.first.map { $0.cause.summary + "." } ?? Self.purpose(row)
+        let first = row.problems.first.map { $0.summary + "." } ?? Self.purpose(row)
         let more = [
-            row.problems.dropFirst().first.map { $0.cause.summary.capitalizedFirst + "." }, lag,
+            row.problems.dropFirst().first.map { $0.summary.capitalizedFirst + "." }, lag,
             row.problems.first?.cause.outlook, Self.uncounted(row),
             row.purpose == .work && first == nil ? Self.trend(row) : nil,
             row.queue.mirrors?.isEmpty == false ? Self.mirrorsAdvice : nil,
@@ -52,7 +56,7 @@ extension RowDescription {
     private static func trend(_ row: QueueRow) -> String? {
         let outlook = row.outlook
         guard outlook.isSteady, let net = outlook.net, abs(net) >= 0.5 else { return nil }
-        return "\(net > 0 ? "Growing" : "Draining") by \(Figures.rate(abs(net)))/s"
+        return "\(net > 0 ? "Growing" : "Draining") (\(net.asGrowth)/min)"
             + (outlook.text.isEmpty ? "." : "; \(outlook.text).")
     }
 

@@ -17,14 +17,17 @@ struct QueueLeak: Rule {
     let client: Client?
 
     static func find(in facts: Facts) -> [Finding] {
-        facts.observed.families.compactMap { family, counts in
+        facts.observed.queues.families.compactMap { family, found in
+            let counts = found.sizes
             guard let count = counts.last, count >= minQueues else { return nil }
             let subject = BrokerObject.queue(family)
             let rate = facts.leakRate(of: counts)
-            guard rate != nil || count >= minAbandoned || facts.isOpen(kind, subject) else { return nil }
-            let members = facts.observed.queues.keys.filter {
-                $0.vhost === family.vhost && NamePattern($0.name)?.text == family.name
-            }.sorted().compactMap(facts.queue)
+            let isRandom = found.members.first.flatMap { NamePattern($0.name)?.isRandom } == true
+            let mayBeAbandoned =
+                isRandom
+                && found.members.count { facts.observed.queues.consumerCount(of: $0) ?? 0 == 0 } >= minAbandoned
+            guard rate != nil || mayBeAbandoned || facts.isOpen(kind, subject) else { return nil }
+            let members = found.members.compactMap(facts.queue)
             let consumed = members.filter(\.hasConsumers)
             let owners = Dictionary(
                 grouping: consumed.flatMap { $0.record.consumers ?? [] }.compactMap {
@@ -41,7 +44,7 @@ struct QueueLeak: Rule {
             let abandoned = members.count {
                 !$0.hasConsumers && $0.record.rules != nil && $0.rules.expires == nil && $0.role == .work
             }
-            let isRandom = members.first.flatMap { NamePattern($0.id.name)?.isRandom } == true
+
             let isPiling =
                 (rate != nil || facts.isOpen(kind, subject))
                 && (abandoned * 2 >= count || owners.count * 10 <= consumed.count && isRandom)

@@ -13,7 +13,7 @@ struct QueueDown: Rule {
         let down = Set(facts.observed.nodes.filter(\.state.isAway).map(\.name))
         // A list that has hung shows queues as down when their node is back already.
         let backAt = facts.observed.nodes.filter { $0.state == .running }.compactMap(\.since).max() ?? -.infinity
-        return facts.observed.queues.values.compactMap { record in
+        return facts.observed.queues.records.values.compactMap { record in
             guard let queue = record.info, !queue.isServing,
                 !down.isEmpty || record.readAt ?? 0 > backAt + facts.lag || facts.isOpen(kind, .queue(queue.id))
             else { return nil }

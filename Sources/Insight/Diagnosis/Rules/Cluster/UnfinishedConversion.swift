@@ -11,7 +11,7 @@ struct UnfinishedConversion: Rule {
     let messages: Int?
 
     static func find(in facts: Facts) -> [Finding] {
-        facts.observed.queues.compactMap { id, record in
+        facts.observed.queues.records.compactMap { id, record in
             guard ConversionNames.isTemporary(id) else { return nil }
             let names = ConversionNames(id)
             guard facts.observed.queues[names.lock] == nil else { return nil }

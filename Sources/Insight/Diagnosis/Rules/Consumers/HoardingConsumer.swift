@@ -49,7 +49,7 @@ struct HoardingConsumer: Rule {
 
     var evidence: [String] {
         [
-            "It acknowledges \(acksPerSecond.perSecond). The other consumers hold \(heldByOthers.grouped) together, and nothing is ready."
+            "It acknowledges \(acksPerSecond.perSecond) on average. The other consumers hold \(heldByOthers.grouped) together, and nothing is ready."
         ]
     }
     var outlook: String? { "On its own, it needs at least \((Double(held) / acksPerSecond).asAge) to finish." }

@@ -42,7 +42,7 @@ struct NoConsumer: Rule {
             let cause = Self(
                 ready: queue.latest.ready,
                 growthPerSecond: queue.ready.growth(over: min(alone, facts.windows[2])) == nil
-                    ? 0 : max(0, queue.ready.rate(over: facts.patience)),
+                    ? 0 : max(0, queue.growth),
                 secondsAlone: max(alone, earlier.map { facts.now - $0.begin } ?? 0), wasConsumed: queue.wasConsumed,
                 mayBeDelayQueue: !queue.wasConsumed && queue.rules.deadLetterExchange != nil
                     && queue.rules.messageTTL == nil,
@@ -57,7 +57,7 @@ struct NoConsumer: Rule {
     }
 
     var summary: String {
-        let backlog = "\(ready.grouped) ready" + (growthPerSecond > 0 ? ", +\(growthPerSecond.perSecond)" : "")
+        let backlog = "\(ready.grouped) ready" + (growthPerSecond > 0 ? ", \(growthPerSecond.asGrowth)/min" : "")
         if wasConsumed { return "its consumers have been gone for \(secondsAlone.asAge): \(backlog)" }
         if let displacement { return "no messages leave it: \(displacement.clause); \(backlog)" }
         if mayBeDelayQueue {

@@ -13,6 +13,8 @@ struct RedeliveryLoop: Rule {
     let isCertain: Bool
     let redeliveriesPerSecond: Double
     let acksPerSecond: Double
+    /// The time over which both rates are the average.
+    let period: Seconds
     /// Whether consumers keep leaving and coming back.
     let isCrashing: Bool
     /// The shovel or link that consumes the queue, if any.
@@ -34,7 +36,7 @@ struct RedeliveryLoop: Rule {
             guard rate >= acks / 4 else { return nil }
             let clients = queue.consumers.compactMap(\.client)
             let cause = Self(
-                isCertain: isLoop, redeliveriesPerSecond: rate, acksPerSecond: acks,
+                isCertain: isLoop, redeliveriesPerSecond: rate, acksPerSecond: acks, period: window,
                 isCrashing: queue.record.arrivals.change(over: facts.windows[2]) > clients.count,
                 forwarder: facts.connectedForwarders.first { $0.consumes(queue.id) },
                 clients: clients.count == 1 ? clients : [])
@@ -47,17 +49,20 @@ struct RedeliveryLoop: Rule {
 
     var summary: String {
         guard isCertain else {
-            return "\(redeliveriesPerSecond.perSecond) are redelivered: a message may be in a redelivery loop"
+            return
+                "\(redeliveriesPerSecond.perSecond) are redelivered (\(period.asAverage)): a message may be in a redelivery loop"
         }
         return isCrashing
-            ? "its consumer keeps crashing on a message: a redelivery loop, \(redeliveriesPerSecond.perSecond)"
-            : "a message is requeued over and over: a redelivery loop, \(redeliveriesPerSecond.perSecond)"
+            ? "its consumer keeps crashing on a message: a redelivery loop, \(redeliveriesPerSecond.perSecond) (\(period.asAverage))"
+            : "a message is requeued over and over: a redelivery loop, \(redeliveriesPerSecond.perSecond) (\(period.asAverage))"
     }
 
     var size: Double { redeliveriesPerSecond }
 
     var evidence: [String] {
-        ["\(redeliveriesPerSecond.perSecond) are redelivered, and \(acksPerSecond.perSecond) acknowledged."]
+        [
+            "\(redeliveriesPerSecond.perSecond) are redelivered, and \(acksPerSecond.perSecond) acknowledged (\(period.asAverage))."
+        ]
             + (isCrashing ? ["Its consumers keep disconnecting and coming back."] : [])
     }
 

@@ -9,6 +9,10 @@ struct SlowConsumers: Rule {
     private static let minGrowth = 10
 
     let ready: Int
+    /// See ``QueueFacts/growth``.
+    let recentGrowth: Double
+    /// The time over which the other rates are the average.
+    let period: Seconds
     let growthPerSecond: Double
     /// Nil if deliveries are not counted.
     let outPerSecond: Double?
@@ -48,7 +52,8 @@ struct SlowConsumers: Rule {
             // A client that has just woken up has had no time for the backlog.
             guard lasts || queue.consumedFor >= (out == nil ? window : 2 * facts.lag) else { return nil }
             return Self(
-                ready: queue.latest.ready, growthPerSecond: max(0, ready.rate(over: window)), outPerSecond: out,
+                ready: queue.latest.ready, recentGrowth: queue.growth, period: window,
+                growthPerSecond: max(0, ready.rate(over: window)), outPerSecond: out,
                 consumers: queue.record.consumerCount ?? 0, starved: queue.starved, forecast: forecast,
                 overflowPerSecond: queue.reachedLimit == nil ? nil : queue.unreadRate
             ).finding(.warning, queue.object, lasted: backlogged, chart: (.ready, ready))
@@ -59,9 +64,11 @@ struct SlowConsumers: Rule {
         if let starved {
             return "higher-priority messages keep its consumers busy: \(starved.grouped) others never get a turn"
         }
-        let rates = outPerSecond.map { " (\(Figures.rate($0)) of \(($0 + size).perSecond))" } ?? ""
-        let growth = overflowPerSecond == nil ? ", +\(growthPerSecond.perSecond)" : ""
-        return "consumers are slower than publishers\(rates): \(ready.grouped) ready\(growth)"
+        let growth = overflowPerSecond == nil ? ", \(recentGrowth.asGrowth)/min" : ""
+        let rates = outPerSecond.map {
+            "; they take \(Figures.rate($0)) of \(($0 + size).perSecond) (\(period.asAverage))"
+        }
+        return "consumers are slower than publishers: \(ready.grouped) ready\(growth)\(rates ?? "")"
     }
 
     /// How many more messages arrive than are consumed, per second.
@@ -71,10 +78,12 @@ struct SlowConsumers: Rule {
         let who =
             consumers == 0
             ? "Polling clients take" : consumers == 1 ? "Its consumer takes" : "Its \(consumers) consumers take"
-        let growth = overflowPerSecond == nil ? "continuously, by \(growthPerSecond.perSecond)" : "to the queue's limit"
+        let growth =
+            overflowPerSecond == nil
+            ? "continuously, by \(growthPerSecond.perSecond) (\(period.asAverage))" : "to the queue's limit"
         return ["The backlog has grown \(growth)."]
             + [
-                outPerSecond.map { "\(who) \($0.perSecond)." }
+                outPerSecond.map { "\(who) \($0.perSecond) (\(period.asAverage))." }
                     ?? "The broker does not report deliveries to its consumers."
             ]
     }

@@ -44,11 +44,11 @@ struct UnackedGrowth: Rule {
     var size: Double { deliveriesPerSecond - acksPerSecond }
 
     var summary: String {
-        "\(client?.name ?? "a consumer") leaks unacked messages, or takes more than it can process: \(unacked.grouped) held, +\(size.perSecond)"
+        "\(client?.name ?? "a consumer") leaks unacked messages, or takes more than it can process: \(unacked.grouped) held, +\(size.perSecond) on average"
     }
 
     var evidence: [String] {
-        ["Consumers get \(deliveriesPerSecond.perSecond) and acknowledge \(acksPerSecond.perSecond)."]
+        ["On average, consumers get \(deliveriesPerSecond.perSecond) and acknowledge \(acksPerSecond.perSecond)."]
     }
 
     var outlook: String? {

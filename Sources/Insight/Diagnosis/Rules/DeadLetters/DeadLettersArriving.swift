@@ -25,6 +25,8 @@ struct DeadLettersArriving: Rule {
     let perSecond: Double
     let origins: [Origin]
     let forecast: Forecast?
+    /// See ``QueueFacts/growth``.
+    var recentGrowth = 0.0
 
     static func find(in facts: Facts) -> [Finding] { facts.queues.compactMap(finding) }
 
@@ -39,7 +41,7 @@ struct DeadLettersArriving: Rule {
         let rate = queue.total.rate(over: filling)
         let cause = Self(
             count: queue.latest.total, perSecond: rate, origins: origins(of: queue, rate: rate, over: filling),
-            forecast: queue.forecast)
+            forecast: queue.forecast, recentGrowth: queue.growth)
         let wasAlarm = facts.problem(kind, of: queue.object)?.severity == .warning
         let isMany = queue.total.change(over: span) >= minGrowth / (wasAlarm ? 2 : 1)
         let share = cause.origins.map { $0.share ?? 1 }.max() ?? 1
@@ -101,7 +103,8 @@ struct DeadLettersArriving: Rule {
             case nil: origins.isEmpty ? "failed messages" : "failed messages from"
             }
         let share = origins.first?.share.flatMap { $0 == 0 ? nil : " (\(Figures.percent($0))% of its messages)" } ?? ""
-        return "grows by \(perSecond.perSecond) due to \(from)"
+        let growth = recentGrowth > 0 ? " (\(recentGrowth.asGrowth)/min)" : ""
+        return "grows\(growth) due to \(from)"
             + (origins.isEmpty ? "" : " \(origins.map(\.queue).listed)\(origins.count == 1 ? share : "")")
     }
 

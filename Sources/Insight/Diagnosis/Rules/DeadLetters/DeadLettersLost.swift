@@ -63,7 +63,7 @@ struct DeadLettersLost: Rule {
 
     var evidence: [String] {
         [
-            "Deliveries run at \(deliveriesPerSecond.perSecond); of these, \(perSecond.perSecond) leave the queue without being acknowledged."
+            "Deliveries average \(deliveriesPerSecond.perSecond); of these, \(perSecond.perSecond) leave the queue without being acknowledged."
         ]
     }
 

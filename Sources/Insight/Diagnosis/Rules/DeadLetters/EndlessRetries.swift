@@ -91,7 +91,7 @@ struct EndlessRetries: Rule {
 
     var evidence: [String] {
         [
-            "\(failuresPerSecond.perSecond) fail, and \(acksPerSecond.perSecond) are acknowledged.",
+            "On average, \(failuresPerSecond.perSecond) fail, and \(acksPerSecond.perSecond) are acknowledged.",
             "After several rounds, the number of waiting messages has not levelled off or fallen.",
         ]
     }

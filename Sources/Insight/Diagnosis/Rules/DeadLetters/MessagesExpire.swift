@@ -49,7 +49,7 @@ struct MessagesExpire: Rule {
 
     var evidence: [String] {
         [
-            "\(inPerSecond.perSecond) are published and \(outPerSecond.perSecond) delivered\(perSecond == nil ? "." : "; the rest are no longer in the queue.")",
+            "On average, \(inPerSecond.perSecond) are published and \(outPerSecond.perSecond) delivered\(perSecond == nil ? "." : "; the rest are no longer in the queue.")",
             ttlSeconds.map { "Its message TTL is \($0.asAge)." }
                 ?? "No queue TTL or limit explains this, so the messages must have their own expiration.",
         ]

@@ -82,7 +82,9 @@ struct QueueFull: Rule {
         return [
             perSecond.map { "Arrivals exceed deliveries by \($0.perSecond), yet the queue does not grow." },
             outPerSecond.map {
-                $0 > 0 ? "Its consumers take \($0.perSecond), which is too slow." : "Nothing is being delivered."
+                $0 > 0
+                    ? "Its consumers take \($0.perSecond) on average, which is too slow."
+                    : "Nothing is being delivered."
             },
             refuses
                 ? "Only publishers that use confirms learn of a refusal. "

@@ -12,6 +12,8 @@ struct Unroutable: Rule {
     static let explains: Set<Problem.Kind> = [.silentPublisher]
 
     let perSecond: Double
+    /// The time over which that rate is the average.
+    let period: Seconds
     let isReturned: Bool
     let clients: [Client]
     /// Nil if the exchange is not known.
@@ -47,7 +49,7 @@ struct Unroutable: Rule {
                 facts.channelsByVhost[name.exact]?.filter { $0.history.map(\.unroutable).change(over: window) > 0 }
                 ?? []
             let cause = Self(
-                perSecond: max(rate - expected, leaking?.missing ?? 0),
+                perSecond: max(rate - expected, leaking?.missing ?? 0), period: window,
                 isReturned: vhost.history.map(\.dropped).change(over: window) == 0,
                 clients: channels.compactMap { facts.client(of: $0.info) },
                 hasBindings: exchange.flatMap {
@@ -64,6 +66,14 @@ struct Unroutable: Rule {
         }
     }
 
+    /// Whether messages are unroutable, and only a second list of the exchanges can tell where.
+    static func awaitsExchanges(_ facts: Facts) -> Bool {
+        guard facts.has(.exchanges), facts.observed.exchanges.values.lazy.map(\.history.span).max() == 0 else {
+            return false
+        }
+        return facts.observed.vhosts.values.contains { $0.history.map(\.unroutable).change(over: facts.patience) > 0 }
+    }
+
     /// Whether it loses nothing that matters by routing a message to no queue. The two plugins keep such messages.
     private static func isOptional(_ exchange: ExchangeInfo, _ facts: Facts) -> Bool {
         Convention.optionalEvents.matches(exchange.name)
@@ -76,7 +86,7 @@ struct Unroutable: Rule {
     var summary: String {
         let from = clients.isEmpty ? "" : " from \(clients.map(\.name).distinctNames.listed)"
         return "\(isReturned ? "returns" : "drops") \(perSecond.perSecond)\(from) as unroutable: "
-            + (hasBindings == false ? "it has no binding" : "no binding matches")
+            + (hasBindings == false ? "it has no binding" : "no binding matches") + " (\(period.asAverage))"
     }
 
     var evidence: [String] {

@@ -15,7 +15,8 @@ struct AttentionBox: BoxView {
 
     init(_ state: any PanelContext) {
         let width = state.panelSize.columns - 4
-        (self.state, lines) = (state, state.verdict.alarms.filter { $0.problem.kind != .brokerUnreachable })
+        self.state = state
+        lines = state.problems.causes
         trouble = state.problem.map { TextWidth.wrap($0, width - 2, limit: 3) } ?? []
         // A name is never cut for the words beside it, so a long one leaves them a line of their own.
         let name = lines.prefix(4).widest(\.problem.title)
@@ -23,12 +24,22 @@ struct AttentionBox: BoxView {
         height = width - name < Self.wordsWidth || hasSpareRows && name > width / 4 ? 2 : 1
     }
 
-    private var hasRest: Bool { lines.isEmpty ? trouble.isEmpty : !remarks.isEmpty }
+    static func targets(_ state: any PanelContext) -> [ObjectRef] {
+        state.problems.causeRefs + (hasRest(state) ? [rest] : [])
+    }
+
+    /// Whether there is a last line, with the verdict or with ``remarks``.
+    private static func hasRest(_ state: any PanelContext) -> Bool {
+        let problems = state.problems
+        guard !problems.causes.isEmpty else { return state.problem == nil }
+        let verdict = problems.verdict
+        return !verdict.muted.isEmpty || !verdict.notes.isEmpty || verdict.notChecked.contains { $0 != .notRead }
+    }
 
     var wantedRows: Int {
-        trouble.count + lines.count * height + lines.count { !$0.effects.isEmpty } + (hasRest ? 1 : 0)
+        trouble.count + lines.count * height + lines.count { !$0.effects.isEmpty } + (Self.hasRest(state) ? 1 : 0)
     }
-    var targets: [ObjectRef] { lines.map(\.problem.ref) + (hasRest ? [Self.rest] : []) }
+    var targets: [ObjectRef] { Self.targets(state) }
 
     func slots(_ size: Size, selected: ObjectRef?) -> [Slot] {
         guard wantedRows <= size.rows else {
@@ -56,8 +67,8 @@ struct AttentionBox: BoxView {
         if let last = slots.last, last.ref == Self.rest {
             canvas.put(verdict + remarks.map { ("· " + $0, .dim) }, row: last.area.row)
         }
-        let (width, isOld) = (canvas.size.columns, state.showsOldFigures)
-        let shown = slots.compactMap { slot in lines.first { $0.problem.ref == slot.ref } }
+        let width = canvas.size.columns
+        let shown = slots.compactMap { state.problem(at: $0.ref) }
         let names = shown.map {
             $0.problem.subject.type == .node ? state.nodeNames.fit($0.problem.title, 16) : state.name(of: $0.problem)
         }
@@ -68,11 +79,12 @@ struct AttentionBox: BoxView {
         let name = min(names.widest { $0 }, height == 2 ? end - 3 : end / 2)
         let cut = TextWidth.cutDistinct(names, name)
         for (place, line) in shown.enumerated() {
+            let isOld = state.showsOldFigures || line.problem.freshness != .current
             let (area, role) = (slots[place].area, isOld ? .stale : line.severity.role)
             canvas.put(line.severity.sign, role, column: 0, row: area.row)
             canvas.put(cut[place], role, column: 2, row: area.row, cell: name, alignsRight: false)
             let (start, limit) = height == 2 ? (width < 100 ? 0 : 4, width) : (name + 4, end - 1)
-            let words = state.nodeNames.fit(line.problem.cause.summary, limit - start)
+            let words = state.nodeNames.fit(line.problem.summary, limit - start)
             let effects = Self.effects(of: line)
             // Without a line of its own, an effect that makes the cause critical comes first.
             let parts =
@@ -95,7 +107,7 @@ struct AttentionBox: BoxView {
         guard let worst = line.effects.first(where: { $0.severity == line.severity }) ?? line.effects.first else {
             return []
         }
-        let words = (worst.subject == line.problem.subject ? "" : "\(worst.title): ") + worst.cause.summary
+        let words = (worst.subject == line.problem.subject ? "" : "\(worst.title): ") + worst.summary
         return [words] + (line.effects.count > 1 ? ["\((line.effects.count - 1).grouped) more"] : [])
     }
 
@@ -115,7 +127,7 @@ struct AttentionBox: BoxView {
         if verdict.notChecked.contains(.notRead) {
             return [(state.monitor.isRecorded ? "This recording has no diagnosis." : "Checking …", .dim)]
         }
-        return verdict.notChecked.isEmpty && verdict.muted.isEmpty
+        return verdict.notChecked.isEmpty && verdict.muted.isEmpty && state.monitor.status == .live
             ? [("✓ Nothing.", .good)] : [("No problem seen.", .text)]
     }
 
@@ -130,7 +142,7 @@ struct AttentionBox: BoxView {
             gaps.isEmpty ? nil : unchecked, verdict.muted.isEmpty ? nil : "\(verdict.muted.count.grouped) muted",
             verdict.notes.count > 1
                 ? verdict.notes.count.counting("note")
-                : verdict.notes.first.map { "\($0.problem.title): \($0.problem.cause.summary)" },
+                : verdict.notes.first.map { "\($0.problem.title): \($0.problem.summary)" },
         ].compactMap { $0 }
     }
 }

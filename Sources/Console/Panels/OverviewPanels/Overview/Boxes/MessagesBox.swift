@@ -6,7 +6,7 @@ struct MessagesBox: BoxView {
 
     init(_ state: any PanelContext) { self.state = state }
 
-    private var ready: Measured? { monitor.total(\.messagesReady, \.messagesReady) }
+    private var ready: Measured? { monitor.total(\.messagesReady) { $0.messagesReady } }
 
     /// The three figures in one line, for a screen without room for the box.
     var line: [Phrase] { (rates.figures + backlog.figures).map { ($0.text, state.showsOldFigures ? .stale : $0.role) } }
@@ -70,13 +70,27 @@ struct MessagesBox: BoxView {
 }
 
 extension MonitorState {
-    /// A total of the broker. Without statistics it gives none; then a list that has all queues is added up.
+    /// A total of the broker. If all queues are loaded it is their sum, because the overview was counted at another moment.
     package func total(_ total: (QueueTotals) -> Measured?, _ figure: (QueueInfo) -> Int?) -> Measured? {
         guard let overview = overview.value else { return nil }
-        if let measured = total(overview.queueTotals) { return measured }
-        guard let queues = queues.value?.items, queues.count == overview.objectTotals.queues,
-            areStatisticsOff || queues.isEmpty
-        else { return nil }
-        return Measured(queues.compactMap(figure).reduce(0, &+))
+        let reported = total(overview.queueTotals)
+        guard listedQueues.vhost == nil, let sum = sumOfRows(figure) else { return reported }
+        return Measured(sum, rate: reported?.rate)
+    }
+
+    /// The sum of a count over the queues of the chosen vhost; nil unless all of them are loaded, and fresh.
+    func sumOfRows(_ figure: (QueueInfo) -> Int?) -> Int? {
+        guard let page = queues.value, !queues.isStale || overview.isStale else { return nil }
+        if let counted {
+            var totals = QueueInfo(vhost: "", name: "")
+            totals.messagesReady = counted.ready
+            totals.messagesUnacknowledged = counted.unacknowledged
+            return counted.filter.isEmpty ? figure(totals) : nil
+        }
+        // The broker's totals include the vhosts in which the user may not list the queues.
+        let hasHiddenQueues = listedQueues.vhost == nil && vhosts.value?.contains(where: \.isClosed) == true
+        guard page.itemCount >= page.totalCount, !hasHiddenQueues else { return nil }
+        let counts = page.items.compactMap(figure)
+        return counts.isEmpty && !page.items.isEmpty ? nil : counts.reduce(0, &+)
     }
 }

@@ -8,7 +8,7 @@ struct QueuesBox: BoxView {
     /// The border, the vhost, the longest name, and the figures that matter most at the panel's width.
     var wantedColumns: Int {
         4 + (state.monitor.showsVhost ? 6 : 0) + min(state[OverviewPanel.self].dashboard.longestName, 48)
-            + (state.panelSize.columns < 100 ? 14 : 37)
+            + (state.panelSize.columns < 100 ? 16 : 39)
     }
     var wantedRows: Int { 1 + queues.count }
     var targets: [ObjectRef] { state[OverviewPanel.self].dashboard.queueTargets }
@@ -37,12 +37,12 @@ struct QueuesBox: BoxView {
         }
         let shown = slots.compactMap { slot in queues.first { $0.id == slot.ref.id } }
         var columns: [BoxColumn<QueueRow>] = [
-            .number("READY", need: 0) { (Figures.count($0.queue.messagesReady), $0.severity.role) },
+            .number("READY", need: 0) { ($0.readyText, $0.isPurgePending ? .stale : $0.severity.role) },
             BoxColumn("TREND", width: 8, need: 4) { row, area, canvas in
                 canvas.putTrend(
                     row.trend(endingAt: state.viewedAt), row.isProblem ? row.severity.role : .depth, in: area)
             },
-            .number("NET/s", need: 1) { ($0.outlook.netText, .text) },
+            .number("NET/min", need: 1) { ($0.outlook.netText, .text) },
             .text("OUTLOOK", need: 3) { ($0.outlook.text, $0.outlookRole) },
             .number("IN/s", need: 5) { (Figures.rate($0.inRate), .text) },
             .number("OUT/s", need: 6) { (Figures.rate($0.outRate), .text) },

@@ -1,3 +1,5 @@
+import WarrenReports
+
 /// The deliveries that consumers hold, against their prefetch, and the time since the last ack.
 struct UnackedBox: BoxView {
     private let state: any PanelContext
@@ -8,8 +10,12 @@ struct UnackedBox: BoxView {
     var wantedRows: Int { max(1, queues.count) }
     var targets: [ObjectRef] { queues.map { .queue($0.id) } }
     var isStale: Bool { state.monitor.queues.isStale }
+    private var ofBroker: Int? { state.monitor.total(\.messagesUnacknowledged) { $0.messagesUnacknowledged }?.value }
+
+    /// The sum of the rows. Without all rows, only the broker's total is known, which does not fit a single vhost.
     private var total: String {
-        Figures.count(state.monitor.total(\.messagesUnacknowledged, \.messagesUnacknowledged)?.value)
+        let sum = state.monitor.sumOfRows { $0.messagesUnacknowledged }
+        return Figures.count(state.pageRequest.vhost == nil ? ofBroker : sum)
     }
 
     /// The rows above the queues have the chart of the total.
@@ -20,7 +26,7 @@ struct UnackedBox: BoxView {
     func slots(_ size: Size, selected: ObjectRef?) -> [Slot] { rows(size, from: chartRows(size), selected: selected) }
 
     func border(_ size: Size, _ slots: [Slot]) -> TitledBox {
-        let gap = state.monitor[.wiring].value?.consumersGap
+        let gap = state.monitor.wiring.value?.consumersGap
         let more = queues.count > slots.count ? "\((queues.count - slots.count).grouped) more" : nil
         let reason = gap.map { size.columns < 34 ? $0 : "no prefetch: \($0)" }
         return TitledBox("Unacked", count: total, note: reason ?? more)
@@ -28,8 +34,8 @@ struct UnackedBox: BoxView {
 
     func draw(_ slots: [Slot], _ canvas: inout Canvas) {
         let (width, top) = (canvas.size.columns, chartRows(canvas.size))
-        let latest = state.monitor.total(\.messagesUnacknowledged, \.messagesUnacknowledged).map { Double($0.value) }
-        Plot([state.traffic("unacked", latest, .unacked, \.unacknowledged)], .count).draw(
+        let label = state.pageRequest.vhost == nil ? "unacked" : "all vhosts"
+        Plot([state.traffic(label, ofBroker.map(Double.init), .unacked, \.unacknowledged)], .count).draw(
             in: Rect(canvas.size).top(top), axis: state.trafficAxis, &canvas)
         guard !slots.isEmpty else {
             return canvas.putEmpty(state.monitor.queues.absence ?? "No unacked messages.", from: top)
@@ -61,6 +67,10 @@ struct UnackedBox: BoxView {
         guard row.queue.rate(\.ack) != nil, let (now, last) = both(row.points.last?.time, row.points.lastAckTime),
             now - last >= .seconds(3)
         else { return "" }
-        return (isWide ? "no ack " : "") + Figures.wholeAge(now - last)
+        // The diagnosis also knows the time before the console was started.
+        let stall = row.problems.first { [.stuckConsumer, .consumerTimeout].contains($0.kind) }
+        let hasAcked = row.points.contains { $0.ack ?? 0 > 0 }
+        let age = hasAcked ? nil : stall?.age(at: state.viewedAt)
+        return (isWide ? "no ack " : "") + (age ?? Figures.wholeAge(now - last))
     }
 }

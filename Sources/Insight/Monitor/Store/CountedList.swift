@@ -1,10 +1,8 @@
 import WarrenManagementModel
 import WarrenPattern
 
-/// The list of queues of a broker that has many: sorts and filters the counts of all queues, makes a page of them,
-/// and chooses the rows to read in full.
-///
-/// Rows are read in rounds, one for each refresh, and only those on the screen.
+/// The list of queues of a broker that has many: sorts and filters the counts of all queues, and makes a page of them.
+/// The rows on the screen get their other figures when they are read by themselves.
 struct CountedList: Sendable {
     private struct Details {
         var queue: QueueInfo
@@ -18,23 +16,12 @@ struct CountedList: Sendable {
     private var passing: [Int]?
     private var page = Page<QueueCounts.Entry>(whole: [])
     private var details: [QueueID: Details] = [:]
-    /// The rows on the screen that are not on the page, such as the overview's busiest queues.
-    private var offPage: Set<QueueID> = []
-    /// The rows that were requested in this round; nil while none was.
-    private var asked: Set<QueueID>?
-
-    /// The time between two requests for the counts, by what the last one has cost the broker.
-    var interval: Duration {
-        guard let counts = counted?.counts else { return .zero }
-        if isFromPrometheus { return counts.replyTime * PollingLimits.metricsReplyShare }
-        return max(PollingLimits.minListedCountsInterval, counts.replyTime * PollingLimits.listedCountsReplyShare)
-    }
-
-    var isFromPrometheus: Bool { if case .prometheus? = counted?.counts.source { true } else { false } }
 
     /// Stores new counts. ``arrange(_:_:)`` must follow.
     mutating func store(_ counts: CountedQueues, at now: Duration) {
         (counted, countedAt, passing) = (counts, now, nil)
+        // order-free: a filter.
+        details = details.filter { now - $0.value.readAt < PollingLimits.detailsLifetime }
     }
 
     /// Returns the places of the entries that pass a filter, and adds up their messages.
@@ -97,23 +84,32 @@ struct CountedList: Sendable {
     }
 
     /// The page with the newest figures of each row, and how it was made.
-    func listed(_ request: QueuePageRequest) -> (page: Page<QueueInfo>, counted: CountedQueues)? {
+    func listed(_ request: QueuePageRequest, onScreen: [QueueID] = []) -> (
+        page: Page<QueueInfo>, counted: CountedQueues
+    )? {
         guard var counted else { return nil }
         var rows = page.items.map { entry in
             details[entry.id].map { joined($0, entry) } ?? QueueInfo(entry)
         }
         // A row may have newer counts than those by which the page was chosen.
+        for (row, entry) in zip(rows, page.items) { counted.count(row, insteadOf: entry) }
         if let sort = request.sort { rows = rows.sorted(by: sort, descending: request.descending) }
         for entry in page.items { counted.readAt[entry.id] = details[entry.id]?.readAt }
-        counted.offPage = offPage.sorted().compactMap { counted.readAt[$0] == nil ? details[$0]?.queue : nil }
+        counted.offPage = Set(onScreen).sorted().compactMap { counted.readAt[$0] == nil ? details[$0]?.queue : nil }
+        if counted.filter.isEmpty {
+            for row in counted.offPage {
+                if let entry = counted.entry(of: row.id) { counted.count(row, insteadOf: entry) }
+            }
+        }
         return (page.replacingItems(by: rows), counted)
     }
 
     /// The counts of RabbitMQ's management API are 3 to 10 s behind, those of Prometheus at most 5 s. So these are
-    /// taken even if they came earlier.
+    /// taken even if they came a little earlier.
     private func joined(_ details: Details, _ entry: QueueCounts.Entry) -> QueueInfo {
         let isNewer =
             switch counted?.counts.source {
+            case .prometheus? where details.readAt - countedAt > PollingLimits.minRemoteListInterval: false
             case .prometheus(let nodes)?: counted?.counts.missing.isEmpty == true || nodes.contains { $0 == entry.node }
             default: countedAt > details.readAt
             }
@@ -124,43 +120,21 @@ struct CountedList: Sendable {
 
     // MARK: Rows
 
-    /// Begins a round: all rows on the screen are due again.
-    mutating func beginRound(at now: Duration) {
-        asked = nil
-        // order-free: a filter.
-        details = details.filter { now - $0.value.readAt < PollingLimits.detailsLifetime }
-    }
-
-    /// The rows to read now, the most urgent first. They are not due again in this round.
-    mutating func dueRows(onScreen: [QueueID], isPaused: Bool) -> [QueueID] {
-        offPage = Set(onScreen).subtracting(page.items.lazy.map(\.id))
-        let due = oldestFirst(onScreen.filter { asked?.contains($0) != true && !(isPaused && details[$0] != nil) })
-        asked = (asked ?? []).union(due)
-        return due
-    }
-
-    private func oldestFirst(_ ids: [QueueID]) -> [QueueID] {
-        let times = ids.map { details[$0]?.readAt ?? .seconds(-1) }
-        return ids.indices.sorted { (times[$0], $0) < (times[$1], $1) }.map { ids[$0] }
-    }
-
     /// Stores rows that were read, adds them to the history, and returns them as they are listed.
     mutating func store(_ rows: RowsRead, history: inout History, at now: Duration) -> [QueueInfo] {
-        asked?.subtract(rows.unread)
         for id in rows.gone { details[id] = nil }
         if !rows.gone.isEmpty {
             counted?.counts.entries.removeAll { rows.gone.contains($0.id) }
             passing = nil
         }
         let entries = Dictionary(page.items.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
-        // While refreshing is paused no round begins, and the user may still move through all pages.
+        // While refreshing is paused no counts come, and the user may still move through all pages.
         // order-free: a filter.
         if details.count > PollingLimits.maxDetails { details = details.filter { entries[$0.key] != nil } }
-        let joined = rows.queues.compactMap { queue -> QueueInfo? in
-            guard let entry = entries[queue.id] else { return offPage.contains(queue.id) ? queue : nil }
-            return self.joined(Details(queue: queue, readAt: now), entry)
+        let queues = rows.queues.map { queue in
+            let row = entries[queue.id].map { joined(Details(queue: queue, readAt: now), $0) } ?? queue
+            return history.record(detail: row, at: now, isListed: entries[queue.id] != nil)
         }
-        let queues = history.record(joined, at: now)
         for queue in queues { details[queue.id] = Details(queue: queue, readAt: now) }
         return queues
     }
@@ -185,34 +159,9 @@ extension [Int] {
     }
 }
 
-/// The answer to a request for several queues, each by itself.
+/// The answers for some queues, each of which was requested by itself.
 struct RowsRead: Sendable {
     var queues: [QueueInfo] = []
     /// Those that do not exist any more, or not for this user.
     var gone: Set<QueueID> = []
-    /// Those that were not requested, because the others took too long.
-    var unread: [QueueID] = []
-
-    /// Requests the queues one after the other, so that the other resources keep a connection.
-    static func ask(_ endpoint: any Inspecting, for ids: [QueueID]) async throws(EndpointError) -> RowsRead {
-        var rows = RowsRead()
-        let deadline = ContinuousClock.now + PollingLimits.maxRowsTime
-        for id in ids {
-            guard ContinuousClock.now < deadline else {
-                rows.unread.append(id)
-                continue
-            }
-            do throws(EndpointError) {
-                rows.queues.append(try await endpoint.queue(vhost: id.vhost, name: id.name))
-            } catch {
-                switch error {
-                case .notFound, .forbidden: rows.gone.insert(id)
-                // The row keeps its counts and shows no other figures. One such queue must not cost all rows theirs.
-                case .server(500, _), .malformed, .refused: break
-                default: throw error
-                }
-            }
-        }
-        return rows
-    }
 }

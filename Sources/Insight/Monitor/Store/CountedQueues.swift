@@ -37,6 +37,23 @@ package struct CountedQueues: Sendable {
         return top { $0.ready ?? 0 } + top { $0.unacknowledged ?? 0 }
     }
 
+    /// O(log n).
+    func entry(of id: QueueID) -> QueueCounts.Entry? {
+        var candidates = counts.entries[...]
+        while !candidates.isEmpty {
+            let middle = candidates.startIndex + candidates.count / 2
+            if candidates[middle].id == id { return candidates[middle] }
+            candidates = candidates[middle].id < id ? candidates[(middle + 1)...] : candidates[..<middle]
+        }
+        return nil
+    }
+
+    /// Makes the totals include the newer counts of a queue that was read by itself.
+    mutating func count(_ row: QueueInfo, insteadOf entry: QueueCounts.Entry) {
+        ready &+= (row.messagesReady ?? 0) &- (entry.ready ?? 0)
+        unacknowledged &+= (row.messagesUnacknowledged ?? 0) &- (entry.unacknowledged ?? 0)
+    }
+
     /// Whether the counts are enough to apply a filter.
     package func canApply(_ filter: QueueFilter) -> Bool { filter.canJudge(.counted(hasType: hasTypes)) }
 }

@@ -23,6 +23,11 @@ package struct Sample<Value: Sendable>: Sendable {
         self.error = error
     }
 
+    mutating func store(_ answer: Value, at time: Duration) {
+        value = answer
+        sampledAt = time
+    }
+
     /// The sample with another form of its answer.
     package func map<Other>(_ transform: (Value) -> Other?) -> Sample<Other> {
         var other = Sample<Other>(value: value.flatMap(transform), sampledAt: sampledAt, isStale: isStale, error: error)

@@ -1,0 +1,113 @@
+import NIOCore
+import Synchronization
+import WarrenManagementModel
+
+/// Decodes lists, and reuses the objects that are unchanged since the last reply for the same path. Most objects of a
+/// broker are idle, and decoding one takes a hundred times as long as hashing its bytes.
+final class ReplyCache: Sendable {
+    private struct Entry {
+        let bodyHash: Int
+        let itemHashes: [Int]
+        /// A `RemoteList`, whose type of item depends on the path.
+        let list: any Sendable
+        var expiresAt = ContinuousClock.now
+    }
+
+    /// How long a reply is kept by default.
+    static let lifetime = Duration.seconds(70)
+    /// For the lists of all queues that are polled seldom, and whose items the caller keeps anyway.
+    static let longLifetime = Duration.seconds(900)
+
+    private let entries = Mutex<[String: Entry]>([:])
+
+    /// - Parameter convert: Makes the item to keep from one as the broker has sent it.
+    func list<Sent: Decodable & Sendable, Item>(
+        in body: ByteBuffer, for request: Transport.Request, lifetime: Duration, convert: (Sent) -> Item
+    ) throws(EndpointError) -> RemoteList<Item> {
+        let last = entries.withLock { $0[request.path] }
+        let lastList = last?.list as? RemoteList<Item>
+        let bodyHash = body.withUnsafeReadableBytes(Self.hash)
+        if let last, let lastList, last.bodyHash == bodyHash {
+            keep(last, for: request.path, lifetime: lifetime)
+            return lastList
+        }
+        let ranges = body.withUnsafeReadableBytes(Self.objectRanges)
+        let hashes = body.withUnsafeReadableBytes { bytes in
+            ranges.map { Self.hash(UnsafeRawBufferPointer(rebasing: bytes[$0])) }
+        }
+        let lastItems = lastList?.items ?? []
+        let lastPlaces = Dictionary(zip(last?.itemHashes ?? [], lastItems.indices)) { first, _ in first }
+        let unchanged = zip(ranges, hashes).filter { lastPlaces[$0.1] != nil }.map(\.0)
+        let changed: RemoteList<Sent?> = try Transport.decode(
+            Self.replacingWithNull(unchanged, in: body), what: request.resource)
+        let items = zip(changed.items, hashes).compactMap { sent, hash in
+            sent.map(convert) ?? lastPlaces[hash].map { lastItems[$0] }
+        }
+        guard items.count == hashes.count, items.count == changed.items.count else {
+            // The reply is not a plain list of objects.
+            let whole: RemoteList<Sent> = try Transport.decode(body, what: request.resource)
+            return whole.replacingItems(by: whole.items.map(convert))
+        }
+        let list = changed.replacingItems(by: items)
+        keep(Entry(bodyHash: bodyHash, itemHashes: hashes, list: list), for: request.path, lifetime: lifetime)
+        return list
+    }
+
+    private func keep(_ entry: Entry, for path: String, lifetime: Duration) {
+        let now = ContinuousClock.now
+        entries.withLock { entries in
+            entries = entries.filter { $0.value.expiresAt > now }
+            entries[path] = entry
+            entries[path]?.expiresAt = now + lifetime
+        }
+    }
+
+    private static func hash(_ bytes: UnsafeRawBufferPointer) -> Int {
+        var hasher = Hasher()
+        hasher.combine(bytes: bytes)
+        return hasher.finalize()
+    }
+
+    /// Finds the objects in the outermost arrays of a JSON text. The text is not validated, which the decoder does.
+    private static func objectRanges(in bytes: UnsafeRawBufferPointer) -> [Range<Int>] {
+        var ranges: [Range<Int>] = []
+        var isInArray = false
+        var isInString = false
+        var depth = 0
+        var start = 0
+        var place = 0
+        while place < bytes.count {
+            switch bytes[place] {
+            case UInt8(ascii: "\\"): place += 1
+            case UInt8(ascii: "\""): isInString.toggle()
+            case _ where isInString: break
+            case UInt8(ascii: "[") where depth == 0: isInArray = true
+            case UInt8(ascii: "]") where depth == 0: isInArray = false
+            case UInt8(ascii: "{") where isInArray:
+                if depth == 0 { start = place }
+                depth += 1
+            case UInt8(ascii: "}") where depth > 0:
+                depth -= 1
+                if depth == 0 { ranges.append(start..<place + 1) }
+            default: break
+            }
+            place += 1
+        }
+        return ranges
+    }
+
+    private static func replacingWithNull(_ ranges: [Range<Int>], in body: ByteBuffer) -> ByteBuffer {
+        guard !ranges.isEmpty else { return body }
+        return body.withUnsafeReadableBytes { bytes in
+            var result = ByteBuffer()
+            var end = 0
+            for range in ranges {
+                result.writeBytes(UnsafeRawBufferPointer(rebasing: bytes[end..<range.lowerBound]))
+                result.writeStaticString("null")
+                end = range.upperBound
+            }
+            result.writeBytes(UnsafeRawBufferPointer(rebasing: bytes[end...]))
+            return result
+        }
+    }
+}

@@ -1,0 +1,387 @@
+import WarrenDiagnosis
+import WarrenDrillModel
+import WarrenManagementModel
+
+/// What the state of the cluster demands of the other requests.
+struct Precautions: Equatable, Sendable {
+    /// Every list hangs, so only that of the nodes is requested. Each other request would pile up in the broker.
+    var holdsLists = false
+    /// The statistics may count a queue twice.
+    var recounts = false
+    /// The leaders of the watched queues are known from the questions to single nodes.
+    var hasLeaders = false
+}
+
+/// Follows the nodes and the leaders of queues, and writes ``MonitorState/clusterLog``. Its questions to single nodes
+/// have their own connections, and never wait for the ``Scheduler``.
+struct ClusterWatch: Sendable {
+    /// What it wants to be done after an event.
+    struct Plan {
+        var questions: [NodeWatch.Question] = []
+        var wakeAt: Duration?
+        /// Whether the requests in flight must be given up, and everything be asked anew.
+        var startsOver = false
+    }
+
+    /// After a partition or a freeze the old and the new leader both report a queue for up to two minutes, and RabbitMQ
+    /// 4.3.6 adds them up.
+    private static let recountTime = Duration.seconds(150)
+    /// RabbitMQ keeps an answer five times as long as it took (`management_db_cache_multiplier`).
+    private static let cacheFactor = 6
+    private static let maxSignals = 128
+    /// A list of nodes that takes longer says little about the moment, because the broker may just be busy.
+    private static let maxListTime = Duration.seconds(3)
+    /// After this time the members that single nodes have reported are stale.
+    private static let membersLifetime = Duration.seconds(10)
+
+    /// Whether the endpoints can ask single nodes, and the monitor runs long enough for that.
+    var mayAskNodes = false
+    private(set) var precautions = Precautions()
+    /// The queues whose leaders and confirms are followed.
+    private(set) var watched: [QueueID] = []
+    /// When the last timeline of the endpoint in use was requested.
+    private(set) var timelineAskedAt: Duration?
+    private var watchList = WatchList()
+    /// Not used for an endpoint that records a timeline itself.
+    private var observer = ClusterObserver()
+    private var nodeWatch: NodeWatch
+    /// When a node last reported the members of a queue.
+    private var membersReadAt: Duration?
+    /// What the broker has said of itself while its overview hung.
+    private var identity: EndpointCapabilities?
+    private var hasOtherRelease = false
+    private var recountUntil = Duration.zero
+    private var heldSince = Duration.zero
+    /// Until this time RabbitMQ may repeat an old list from its cache, also one that another client has requested.
+    private var suspectUntil = Duration.zero
+    /// The hash of the last answer for each list that the broker may repeat.
+    private var fingerprints: [Query: Int] = [:]
+
+    init(endpoints: Int) { nodeWatch = NodeWatch(endpoints: endpoints) }
+
+    /// Warren's own nodes share a process, and record their timeline themselves. A single node at the first of several
+    /// addresses may be a stray one.
+    private func asksNodes(_ contact: Contact) -> Bool {
+        guard mayAskNodes, contact.broker?.product == .rabbitMQ else { return false }
+        return observer.cluster.nodes.count > 1 || contact.endpointCount > 1 || !replicatedQueues(contact).isEmpty
+    }
+
+    /// The watched quorum queues with several members, as they are known now.
+    private func replicatedQueues(_ contact: Contact) -> [QueueLeadership] {
+        guard contact.broker?.changesReplicas == true else { return [] }
+        return observer.leaderships.filter { $0.type == .quorum && $0.members.count > 1 }
+    }
+
+    // MARK: Around each event
+
+    mutating func advance(to now: Duration, _ state: MonitorState) {
+        observer.pace = observer.isAsked ? 0 : state.nodes.interval.inMilliseconds
+        observer.advance(to: now.inMilliseconds, wallClock: state.wallClock + now / .seconds(1))
+    }
+
+    /// When the list of nodes or the first overview will have taken so long that a node may be silent.
+    func lateTime(_ contact: Contact, _ scheduler: Scheduler) -> Duration? {
+        let awaited = scheduler[contact.isConnected ? .nodes : .capabilities]
+        guard mayAskNodes, awaited.isInFlight else { return nil }
+        return awaited.sentAt.map { $0 + NodeWatch.lateAfter + scheduler.link.roundTrip }
+    }
+
+    /// Takes the precautions that the cluster needs, turns to a better endpoint, and chooses the questions to single nodes.
+    mutating func plan(_ contact: inout Contact, _ scheduler: Scheduler, hasOverview: Bool, at now: Duration) -> Plan {
+        var plan = Plan()
+        if exchange(&hasOtherRelease, with: false) {
+            contact.turn(to: contact.endpoint)
+            plan.startsOver = true
+        }
+        guard mayAskNodes else { return plan }
+        let isLate = lateTime(contact, scheduler).map { $0 <= now } == true
+        // While a node is silent, the first overview does not come. Then other requests must tell which node that is.
+        let isUnknown = isLate && contact.broker == nil
+        let isFirstLook = hasOverview ? false : isUnknown || contact.isAssuming
+        observer.isAsked = isFirstLook || asksNodes(contact)
+
+        guard observer.isAsked else { return plan }
+        let cluster = observer.cluster
+        let queues = replicatedQueues(contact)
+        if isFirstLook, cluster.hasHangingLists, !contact.isAssuming, let identity { contact.assume(identity) }
+        if takePrecautions(&contact, hasReplicatedQueues: !queues.isEmpty, at: now) { plan.startsOver = true }
+        guard !scheduler.isPaused else { return plan }
+        let situation = NodeWatch.Situation(
+            cluster: cluster, changedAt: observer.changedAt.map(Duration.milliseconds), queues: queues.map(\.id),
+            leaderless: queues.filter { $0.leader == nil }.map(\.id), endpoint: contact.endpoint, isListLate: isLate,
+            isFirstLook: isFirstLook, needsIdentity: isFirstLook && identity == nil, roundTrip: scheduler.link.roundTrip
+        )
+        let (questions, next) = nodeWatch.plan(situation, at: now)
+        plan.questions = questions
+        plan.wakeAt = next
+        return plan
+    }
+
+    /// Returns whether everything must be asked anew.
+    private mutating func takePrecautions(_ contact: inout Contact, hasReplicatedQueues: Bool, at now: Duration) -> Bool
+    {
+        let cluster = observer.cluster
+        if cluster.hasHangingLists { recountUntil = now + Self.recountTime }
+        let areListsUseless = cluster.hasHangingLists || cluster.isDivided
+        let old = precautions
+        precautions = Precautions(
+            holdsLists: contact.broker != nil && areListsUseless, recounts: now < recountUntil,
+            hasLeaders: hasReplicatedQueues && nodeWatch.getsMembers)
+        let better = nodeWatch.betterEndpoint(than: contact.endpoint, cluster)
+        guard precautions != old || better != nil else { return false }
+        let isReleased = old.holdsLists && !precautions.holdsLists
+        if precautions.holdsLists, !old.holdsLists { heldSince = now }
+        if isReleased { suspectUntil = max(suspectUntil, now + (now - heldSince) * Self.cacheFactor) }
+        if isReleased, contact.isAssuming { contact.turn(to: contact.endpoint) }
+        if let better { contact.turn(to: better) }
+        // Asking for the capabilities would hang too, and all nodes of a cluster have the same.
+        if precautions.holdsLists, !contact.isConnected, let broker = contact.broker {
+            contact.connect(to: broker)
+            return true
+        }
+        return isReleased || better != nil
+    }
+
+    /// Copies its conclusions into the state.
+    func write(to state: inout MonitorState, leadershipInterval: Duration, at now: Duration) {
+        state.watched = watched
+        state.watchedByUser = watchList.added
+        if !state.recordsTimeline {
+            state.clusterLog = observer.log
+            state.clusterLog.precision =
+                (precautions.hasLeaders ? PollingLimits.leadershipInterval : leadershipInterval).inMilliseconds
+            state.clusterLog.clients = state.probe?.counts
+        } else if state.clusterLog.isPolled {
+            // Until the broker was known, the log followed the console's clock. The timeline has the broker's.
+            state.clusterLog = ClusterLog()
+        }
+        guard precautions.hasLeaders else { return }
+        let isLate = !state.isPaused && membersReadAt.map { now - $0 > Self.membersLifetime } == true
+        state.leadership = Sample(value: observer.leaderships, sampledAt: membersReadAt, isStale: isLate)
+        state.leadershipRequestedFor = watched
+    }
+
+    /// The monitor has changed to another endpoint, usually another node of the same cluster because the last one died.
+    /// What was recorded from polls shows the beginning of that failure, and is kept. A timeline that the broker recorded
+    /// is dropped: the new endpoint sends it again, with a clock that may differ.
+    mutating func leaveEndpoint(_ state: inout MonitorState) {
+        timelineAskedAt = nil
+        guard state.endpoints.count > 1 else { return }
+        state.faults.value = nil
+        state.leadership.value = nil
+        if state.recordsTimeline { forgetCluster(&state) }
+    }
+
+    private mutating func forgetCluster(_ state: inout MonitorState) {
+        state.clusterLog = ClusterLog()
+        observer = ClusterObserver()
+        followWatchList()
+    }
+
+    // MARK: The watched queues
+
+    /// Nil for the automatic choice.
+    mutating func choose(_ queues: [QueueID]?) {
+        watchList.choose(queues)
+        followWatchList()
+    }
+
+    mutating func follow(_ probe: ProbeReading) {
+        watchList.probed = probe.hasEnded ? [] : probe.queues.map { QueueID(vhost: probe.name.vhost, name: $0.name) }
+        followWatchList()
+    }
+
+    /// Looks at queues that were read in full.
+    mutating func see(_ page: Page<QueueInfo>, askedAt: Duration, _ contact: Contact, _ state: MonitorState) {
+        // A stray node has no queues.
+        guard !observer.cluster.isDivided, !page.items.isEmpty || observer.cluster.nodes.allSatisfy(\.isServing) else {
+            return
+        }
+        watchList.offer(page, state.listedQueues)
+        watchAffectedQueues(state)
+        // A node without a majority lists the queues of the others as down.
+        guard nodeWatch.node(at: contact.endpoint).flatMap({ observer.cluster[$0] })?.isAway != true else { return }
+        let ids = Set(watched)
+        observer.record(
+            page.items.filter { ids.contains($0.id) }.map { QueueLeadership($0) }, from: askedAt.inMilliseconds)
+        // The observer has added new queues in the order of the page.
+        observer.watch(watched)
+    }
+
+    private mutating func watchAffectedQueues(_ state: MonitorState) {
+        let cluster = state.recordsTimeline ? state.cluster : observer.cluster
+        watchList.findAffected(state.queues.value?.items ?? [], down: Set(cluster.nodes.filter(\.isAway).map(\.name)))
+        followWatchList()
+    }
+
+    private mutating func followWatchList() {
+        watched = watchList.queues
+        observer.watch(watched)
+    }
+
+    // MARK: Answers
+
+    /// Whether an answer only repeats the last one, from RabbitMQ's cache.
+    mutating func isRepeated(_ answer: Answer, to query: Query, at now: Duration) -> Bool {
+        guard now < suspectUntil else { return false }
+        let fingerprint: Int
+        switch answer {
+        case .connections(let page) where !page.items.isEmpty: fingerprint = page.hashValue
+        case .channels(let page) where !page.items.isEmpty: fingerprint = page.hashValue
+        default: return false
+        }
+        return fingerprints.updateValue(fingerprint, forKey: query) == fingerprint
+    }
+
+    /// Takes an answer to a request of the scheduler.
+    mutating func receive(
+        _ answer: Answer, askedAt: Duration, _ contact: Contact, _ state: inout MonitorState, at now: Duration
+    ) {
+        observer.hear()
+        switch answer {
+        case .overview(let overview): identify(overview.node, at: contact.endpoint)
+        case .nodes(let nodes): keep(nodes, askedAt: askedAt, contact, &state, at: now)
+        case .faults(let faults):
+            state.faults.store(faults, at: now)
+            state.clusterLog.merge(faults)
+        case .timeline(let timeline, let asked):
+            timelineAskedAt = askedAt
+            state.timeline.store(timeline, at: now)
+            keep(timeline, watching: asked, &state)
+        case .leadership(let seen, let queues):
+            state.leadership.store(seen, at: now)
+            state.leadershipRequestedFor = queues
+            observer.record(seen, from: askedAt.inMilliseconds)
+        default: break
+        }
+    }
+
+    /// Takes the answer of a single node.
+    mutating func hear(
+        _ question: NodeWatch.Question, _ answer: NodeWatch.Answer, _ state: inout MonitorState, at now: Duration
+    ) {
+        let askedAt = nodeWatch.finish(question, answer, at: now)
+        let from = askedAt.inMilliseconds
+        switch answer {
+        case .site(let node, _): identify(node, at: question.endpoint)
+        case .identity(let broker): identity = broker
+        case .heartbeat(let heartbeat):
+            if let node = nodeWatch.node(of: question) {
+                record(.heartbeat(heartbeat), by: node, during: askedAt...now, &state)
+            }
+        case .nodes(let nodes):
+            let missed = nodes.filter { $0.running == false }.map(\.name)
+            record(
+                NodeSignal.Answer(nodes), by: node(at: question.endpoint, missing: missed), during: askedAt...now,
+                &state)
+        case .members(let members):
+            let missed = members.filter { NodeSignal.Reach($0).isMiss }.map(\.node)
+            record(
+                NodeSignal.Answer(members), by: node(at: question.endpoint, missing: missed), during: askedAt...now,
+                &state)
+            membersReadAt = now
+            if let id = question.queue, watched.contains(id) { observer.record(members, of: id, from: from) }
+        case .terms(let terms): observer.record(terms: terms, from: from)
+        case .depths(let entries): keep(depths: entries, &state, at: now)
+        case .failed(.server(500, _)?) where question.kind == .members:
+            record(.members([:]), by: nodeWatch.node(at: question.endpoint) ?? "", during: askedAt...now, &state)
+        case .failed(let error): if error?.isUnanswered == false { observer.hear() }
+        }
+    }
+
+    private mutating func keep(
+        _ nodes: [NodeInfo], askedAt: Duration, _ contact: Contact, _ state: inout MonitorState, at now: Duration
+    ) {
+        let known = Set((state.nodes.value ?? []).map(\.name))
+        if !known.isEmpty, !nodes.isEmpty, known.isDisjoint(with: nodes.map(\.name)) {
+            // These nodes belong to another cluster.
+            forgetCluster(&state)
+            advance(to: now, state)
+        }
+        let answer = NodeSignal.Answer(nodes)
+        let releases = state.releases
+        let isStray = observer.isStray(answer)
+        state.nodes.sampledAt = now
+        if !isStray { state.nodes.value = nodes.sorted { $0.name < $1.name } }
+        record(list: answer, during: askedAt...now, contact, &state)
+        guard !isStray else { return }
+        // Behind a load balancer, no connection is lost during an upgrade.
+        hasOtherRelease =
+            !releases.isEmpty && !state.releases.isEmpty && releases != state.releases && !precautions.holdsLists
+        state.history.record(nodes: nodes, at: now)
+    }
+
+    private mutating func keep(_ timeline: ClusterTimeline, watching asked: [QueueID]?, _ state: inout MonitorState) {
+        let others = timeline.watched
+        if let asked, others.count >= ClusterTimeline.watchedMax, !asked.allSatisfy(others.contains),
+            watchList.adopt(queuesOf: others)
+        {
+            // The timeline of the new list is requested at once. This one would drop the confirms of queues that stay on
+            // the list.
+            return followWatchList()
+        }
+        let before = state.cluster.nodes
+        state.clusterLog.noteGap(before: timeline)
+        state.clusterLog.merge(timeline)
+        watchList.learn(state.clusterLog)
+        if state.cluster.nodes != before { watchAffectedQueues(state) }
+    }
+
+    /// Puts new counts into the old rows.
+    private func keep(depths entries: [QueueCounts.Entry], _ state: inout MonitorState, at now: Duration) {
+        guard observer.cluster.hasHangingLists, var page = state.queues.value else { return }
+        let counts = Dictionary(entries.filter { $0.ready != nil }.map { ($0.id, $0) }) { $1 }
+        for place in page.items.indices {
+            if let entry = counts[page.items[place].id] { page.items[place].setCounts(from: entry) }
+        }
+        state.queues.value = page
+        state.depthsReadAt = now
+        state.history.record(counts: page.items.filter { counts[$0.id] != nil }, at: now)
+    }
+
+    /// Notes which node has answered at an endpoint.
+    private mutating func identify(_ node: String?, at endpoint: Int) {
+        if let mistaken = nodeWatch.identify(node, at: endpoint) { observer.forget(mistaken) }
+    }
+
+    /// The node that has answered at an endpoint; empty if that is not known. No node misses itself.
+    private mutating func node(at endpoint: Int, missing missed: [String]) -> String {
+        if let node = nodeWatch.node(at: endpoint), missed.contains(node) { identify(nil, at: endpoint) }
+        return nodeWatch.node(at: endpoint) ?? ""
+    }
+
+    private mutating func record(
+        list: NodeSignal.Answer, during time: ClosedRange<Duration>, _ contact: Contact, _ state: inout MonitorState
+    ) {
+        guard case .list(let listed, _, _) = list, !state.recordsTimeline else { return }
+        let recent = time.clamped(to: time.upperBound - Self.maxListTime...time.upperBound)
+        guard mayAskNodes, contact.broker?.product == .rabbitMQ, listed.count > 1 || asksNodes(contact) else {
+            // There is no other witness, so this one counts, however slow it is.
+            return record(list, by: state.overview.value?.node ?? state.endpoint, during: recent, &state)
+        }
+        guard recent == time else { return }
+        record(
+            list, by: node(at: contact.endpoint, missing: listed.filter(\.value.isMiss).map(\.key)), during: time,
+            &state)
+    }
+
+    private mutating func record(
+        _ answer: NodeSignal.Answer, by node: String, during time: ClosedRange<Duration>, _ state: inout MonitorState
+    ) {
+        let signal = NodeSignal(
+            node: node, from: time.lowerBound.inMilliseconds, to: time.upperBound.inMilliseconds, answer: answer)
+        let before = observer.cluster.nodes
+        state.signals = state.signals.suffix(Self.maxSignals - 1) + [signal]
+        observer.record(signal)
+        if observer.cluster.nodes != before { watchAffectedQueues(state) }
+    }
+}
+
+extension Duration {
+    fileprivate var inMilliseconds: Double { self / .milliseconds(1) }
+}
+
+extension EndpointError {
+    static let repeatedAnswer = refused(
+        "a new list", reason: "after a node goes silent, RabbitMQ may return stale data for a few minutes")
+}

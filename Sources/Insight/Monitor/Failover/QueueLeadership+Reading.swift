@@ -1,0 +1,41 @@
+import WarrenDiagnosis
+import WarrenManagementModel
+
+extension QueueLeadership {
+    /// Requests the queues one after the other. A deleted queue is left out. Throws any other error.
+    static func ask(_ endpoint: any Inspecting, about queues: [QueueID]) async throws(EndpointError)
+        -> [QueueLeadership]
+    {
+        var answers: [QueueLeadership] = []
+        for id in queues {
+            do throws(EndpointError) {
+                let queue = try await endpoint.queue(vhost: id.vhost, name: id.name)
+                answers.append(QueueLeadership(queue, replicas: try await replicas(of: queue, endpoint)))
+            } catch .notFound {
+                continue
+            }
+        }
+        return answers
+    }
+
+    private static func replicas(
+        of queue: QueueInfo, _ endpoint: any Inspecting
+    ) async throws(EndpointError) -> [ReplicaStatus] {
+        guard queue.type == .quorum, try await endpoint.capabilities().changesReplicas,
+            let endpoint = endpoint as? any ReplicaInspecting
+        else { return [] }
+        do throws(EndpointError) {
+            return try await endpoint.replicas(vhost: queue.vhost, queue: queue.name)
+        } catch .notFound {
+            // The broker has no list of replicas: use the leader that the queue itself reports.
+            return []
+        } catch .refused {
+            return []
+        } catch .forbidden {
+            return []
+        } catch .server(500, _) {
+            // RabbitMQ 3.13.7 and 4.2.5 answer so while the node of a member is away.
+            return []
+        }
+    }
+}

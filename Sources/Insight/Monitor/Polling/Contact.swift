@@ -1,0 +1,83 @@
+import WarrenManagementModel
+
+/// Which endpoint is in use, and whether it answers. When it cannot be reached the next one is tried at once. After a round
+/// without success, each attempt waits.
+struct Contact: Sendable {
+    let endpointCount: Int
+    /// The index of the endpoint in use.
+    private(set) var endpoint = 0
+    /// What the endpoint that answered last can do; nil until the first answer.
+    @Indirect private(set) var broker: EndpointCapabilities?
+    /// Whether the endpoint in use has told its capabilities. Until then it is asked nothing else.
+    private(set) var isConnected = false
+    /// Whether ``broker`` comes from a first look at the nodes, because no overview has come yet.
+    private(set) var isAssuming = false
+    /// The connections that were lost or refused since the last answer, over all endpoints.
+    private var failures = 0
+    private var error: EndpointError?
+
+    init(endpoints: Int) {
+        precondition(endpoints > 0, "a monitor needs an endpoint")
+        endpointCount = endpoints
+    }
+
+    /// Nil while it is connected.
+    var status: MonitorStatus? {
+        guard !isConnected else { return nil }
+        guard let error, failures >= endpointCount else { return .connecting }
+        switch error {
+        case .unauthorized, .forbidden: return .refused(error)
+        default: return .unreachable(error)
+        }
+    }
+
+    mutating func connect(to broker: EndpointCapabilities) {
+        self.broker = broker
+        isConnected = true
+        failures = 0
+    }
+
+    /// Goes on without the answer to the first request, which hangs.
+    mutating func assume(_ broker: EndpointCapabilities) {
+        self.broker = broker
+        isAssuming = true
+    }
+
+    /// Asks an endpoint for its capabilities. It may be the same one, as after an upgrade.
+    mutating func turn(to other: Int) {
+        if other == endpoint { isAssuming = false }
+        endpoint = other
+        isConnected = false
+    }
+
+    /// Whether the failure of a query means that the endpoint must be given up.
+    func isLost(by error: EndpointError, of query: Query, _ precautions: Precautions) -> Bool {
+        switch (query, error) {
+        case (.capabilities, _), (_, .unauthorized): true
+        // While all nodes are down, the cluster in this process still tells its faults and its timeline.
+        case (_, .unreachable) where broker?.isEmbedded == true && broker?.injectsFaults == true: false
+        case (_, .timedOut) where precautions.holdsLists: false
+        // There is no other endpoint, and this one may still send its timeline: a Warren whose node is paused answers
+        // everything else with 503.
+        case (.overview, .server) where endpointCount == 1: false
+        case (.overview, _): error.isUnanswered
+        // A proxy may cut off one long list, and pass the others.
+        case (_, .unreachable(_, EndpointError.connectionClosed, _)): precautions.holdsLists
+        case (_, .unreachable): true
+        default: false
+        }
+    }
+
+    /// Turns to the next endpoint. Returns how long to wait before it is asked.
+    mutating func lose(_ error: EndpointError, interval: Duration) -> Duration {
+        failures += 1
+        self.error = error
+        endpoint = (endpoint + 1) % endpointCount
+        isConnected = false
+        return switch status {
+        case .refused?: PollingLimits.refusedRetry
+        case .unreachable?: max(interval, PollingLimits.minRetry)
+        default: .zero
+        }
+    }
+}

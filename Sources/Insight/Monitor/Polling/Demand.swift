@@ -1,0 +1,188 @@
+import WarrenDiagnosis
+import WarrenManagementModel
+
+/// What the console shows, and the needs that follow from it.
+struct Demand: Equatable, Sendable {
+    /// The order in which resources that are due together are requested.
+    private static let order: [Resource] = [
+        .overview, .nodes, .queues, .queue, .channels, .connections, .exchanges, .wiring, .vhosts, .detail, .faults,
+        .timeline, .leadership,
+    ]
+
+    private(set) var interval = PollingLimits.defaultInterval
+    private(set) var visible: Set<Resource> = []
+    private(set) var page: QueuePageRequest
+    private(set) var focus = Focus()
+    private(set) var selected: QueueID?
+    private(set) var opened: DetailTarget?
+    private(set) var isPaused = false
+    private(set) var isResting = false
+    /// Only the channels tell of waiting confirms, whose chart on the overview should have no gaps.
+    private var hasShownChannels = false
+
+    init(interval: Duration, visible: Set<Resource>, page: QueuePageRequest) {
+        self.page = page
+        self.interval = max(interval, PollingLimits.minInterval)
+        apply(.show(visible))
+    }
+
+    mutating func apply(_ command: MonitorCommand) {
+        switch command {
+        case .show(let resources):
+            visible = resources
+            if resources.contains(.channels) { hasShownChannels = true }
+        case .list(let request): page = request
+        case .focus(let new): focus = new
+        case .select(let queue): selected = queue
+        case .open(let target): opened = target
+        case .pause(let value): isPaused = value
+        case .rest(let value): isResting = value
+        case .setInterval(let wanted): interval = min(max(wanted, PollingLimits.minInterval), PollingLimits.maxInterval)
+        case .watch, .refresh, .purged: break
+        }
+    }
+
+    /// The header shows the totals and the nodes on every panel.
+    func isOnScreen(_ resource: Resource) -> Bool {
+        visible.contains(resource) || [.overview, .nodes, .queue, .detail].contains(resource)
+    }
+
+    func needs(_ broker: Circumstances) -> [Need] {
+        let declared = visible.compactMap { if case .declared(let key) = $0 { key } else { nil } }.sorted {
+            $0.name < $1.name
+        }
+        let resources = (Self.order + declared.map(Resource.declared)).filter {
+            isPolled($0) && $0.isSupported(by: broker.capabilities)
+        }
+        var needs = resources.compactMap { resource in
+            query(for: resource, broker).map {
+                Need(query: $0, priority: priority(of: resource), pace: pace(of: resource, broker), resource: resource)
+            }
+        }
+        if broker.shared.contains(.wiring), visible.contains(.wiring) {
+            needs.append(Need(query: .survey(.consumers), priority: .screen, pace: pace(of: .wiring, broker)))
+        }
+        if broker.counting != .off {
+            var pace = listPace(broker)
+            // Together, the rows may cost as much as one list.
+            pace.costFactor *= focus.rows.count
+            needs += focus.rows.map { Need(query: .queue($0), priority: .rows, pace: pace) }
+        }
+        if let chart = focus.chart, broker.capabilities.keepsHistory, !isPaused, !broker.precautions.recounts {
+            needs.append(Need(query: .keptSamples(chart), priority: .rows, pace: nil))
+        }
+        return needs
+    }
+
+    private func isPolled(_ resource: Resource) -> Bool {
+        switch resource {
+        // The report of a failover needs the time before it.
+        case .queues, .vhosts, .faults, .timeline: true
+        case .channels: hasShownChannels
+        default: isOnScreen(resource)
+        }
+    }
+
+    private func priority(of resource: Resource) -> Need.Priority {
+        guard resource != .nodes else { return .nodes }
+        return isOnScreen(resource) ? .screen : .background
+    }
+
+    /// Nil if there is nothing to ask.
+    private func query(for resource: Resource, _ broker: Circumstances) -> Query? {
+        let isShared = broker.shared.contains(resource)
+        let vhost = isShared ? nil : page.vhost
+        switch resource {
+        case .overview: return .overview
+        case .nodes: return .nodes
+        case .vhosts: return .vhosts
+        case .faults: return .faults
+        case .queues where isShared: return .allQueues
+        case .queues: return broker.counting == .off ? .queues(page) : .counts(vhost: vhost)
+        case .queue: return selected.map(Query.queue)
+        case .detail: return opened.map(Query.detail)
+        case .exchanges: return .exchanges(vhost: vhost)
+        case .connections: return .connections(vhost: vhost)
+        case .channels: return .channels(vhost: vhost)
+        case .wiring: return isShared ? .survey(.bindings) : .wiring(vhost: vhost)
+        case .declared(let key): return .declared(key, vhost: vhost)
+        case .timeline:
+            // Another console may use the watch list of a remote broker, so it is changed only while the timeline is shown.
+            return .timeline(watching: followsFailover(broker) ? broker.watched : nil)
+        case .leadership:
+            return broker.watched.isEmpty || broker.precautions.hasLeaders ? nil : .leadership(broker.watched)
+        }
+    }
+
+    func pace(of resource: Resource, _ broker: Circumstances) -> Pace {
+        var pace = paceWhileShown(of: resource, broker)
+        if isCostly(resource, broker) { pace.costFactor = PollingLimits.longListCostFactor }
+        guard !isOnScreen(resource) else { return pace }
+        // In whole seconds, so that it stays in step with what is shown.
+        let slower = (pace.interval * PollingLimits.hiddenFactor).rounded(.down, to: .seconds(1))
+        pace.interval = max(pace.interval, min(slower, PollingLimits.maxInterval))
+        pace.costFactor *= PollingLimits.hiddenFactor
+        return pace
+    }
+
+    /// Counts may come seldom, because the rows on the screen are read in between. A page of queues has no such help.
+    private func isCostly(_ resource: Resource, _ broker: Circumstances) -> Bool {
+        guard resource != .queues else { return broker.counting != .off }
+        return broker.long.contains(resource) && !broker.capabilities.isEmbedded
+    }
+
+    private func paceWhileShown(of resource: Resource, _ broker: Circumstances) -> Pace {
+        let statistics = Pace(interval: max(interval, broker.capabilities.statisticsInterval))
+        let withLists = Pace(interval: listPace(broker).interval)
+        switch resource {
+        case .overview, .nodes: return visible.contains(resource) ? statistics : withLists
+        case .queue: return opened == nil ? withLists : statistics
+        case .vhosts, .faults: return statistics
+        case .detail: return opened?.needsList == true ? listPace(broker) : statistics
+        case .queues where broker.counting == .management:
+            return listPace(broker, atMostEvery: PollingLimits.minListedCountsInterval)
+        case .queues, .exchanges, .connections, .channels: return listPace(broker)
+        case .wiring: return listPace(broker, atMostEvery: PollingLimits.wiringInterval)
+        case .declared(let key): return listPace(broker, atMostEvery: key.minInterval)
+        case .timeline:
+            // People watch it live, so it does not follow their interval.
+            return Pace(
+                interval: broker.capabilities.isEmbedded
+                    ? PollingLimits.embeddedTimelineInterval : PollingLimits.remoteTimelineInterval)
+        case .leadership:
+            // A leader is not a statistic: each answer has the current one.
+            let least = followsFailover(broker) ? PollingLimits.leadershipInterval : PollingLimits.minRemoteListInterval
+            // RabbitMQ writes a line to its log for each request, and each queue is one.
+            let logging: Duration =
+                broker.capabilities.product == .rabbitMQ ? .milliseconds(500) * (broker.watched.count + 1) : .zero
+            return Pace(interval: max(interval, least, logging))
+        }
+    }
+
+    private func followsFailover(_ broker: Circumstances) -> Bool {
+        visible.contains(.timeline) || broker.capabilities.isEmbedded
+    }
+
+    /// For a list that can be long, which is expensive for a remote broker.
+    private func listPace(_ broker: Circumstances, atMostEvery least: Duration = .zero) -> Pace {
+        let usual = max(interval, broker.capabilities.statisticsInterval)
+        guard !broker.capabilities.isEmbedded else { return Pace(interval: usual) }
+        return Pace(
+            interval: max(usual, least, PollingLimits.minRemoteListInterval), costFactor: PollingLimits.listCostFactor)
+    }
+}
+
+/// What the monitor has learned about a broker, as far as that decides how to ask it.
+struct Circumstances: Equatable, Sendable {
+    /// Where the counts of all queues come from, if the page of queues is made from them.
+    enum Counting { case off, untried, prometheus, management }
+
+    @Indirect var capabilities: EndpointCapabilities
+    /// The lists that do not fit one page.
+    var long: Set<Resource>
+    /// The lists that are read for all vhosts, for the panels and the diagnosis together.
+    var shared: Set<Resource>
+    var counting: Counting
+    var watched: [QueueID]
+    var precautions: Precautions
+}

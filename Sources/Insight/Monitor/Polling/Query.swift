@@ -1,0 +1,161 @@
+import WarrenDiagnosis
+import WarrenManagementModel
+
+/// One question to an endpoint. If a panel and the diagnosis need equal queries, the broker is asked once.
+indirect enum Query: Hashable, Sendable {
+    /// The first question to every endpoint.
+    case capabilities
+    case overview, nodes, vhosts, faults
+    case queues(QueuePageRequest)
+    /// The counts of all queues, from which the store makes the page. A vhost of nil stands for all, here and below.
+    case counts(vhost: String?)
+    case queue(QueueID)
+    /// The first page of a list.
+    case exchanges(vhost: String?), connections(vhost: String?), channels(vhost: String?)
+    case wiring(vhost: String?)
+    case declared(ListKey, vhost: String?)
+    case detail(DetailTarget)
+    case keptSamples(ChartSubject)
+    /// With nil, the endpoint's watch list is left as it is.
+    case timeline(watching: [QueueID]?)
+    case leadership([QueueID])
+
+    /// A whole list of all vhosts, for the diagnosis.
+    case survey(Source)
+    /// For a user who may not list the nodes.
+    case alarms
+    /// One object, for the diagnosis.
+    case object(Request)
+    /// Several queues with their past, in one request.
+    case histories([QueueID])
+
+    /// All queues of a broker on which they fit one page.
+    static let allQueues = Query.queues(QueuePageRequest(pageSize: EndpointCapabilities.largestPage))
+}
+
+/// What an endpoint has answered to a ``Query``.
+indirect enum Answer: Sendable {
+    case capabilities(EndpointCapabilities)
+    case overview(Overview)
+    case nodes([NodeInfo])
+    case vhosts([VhostInfo])
+    case faults(FaultState)
+    case queues(Page<QueueInfo>)
+    /// Nil if the broker cannot count its queues for less than a page costs.
+    case counts(CountedQueues?)
+    case queue(QueueInfo)
+    case exchanges(Page<ExchangeInfo>)
+    case connections(Page<ConnectionInfo>)
+    case channels(Page<ChannelInfo>)
+    case wiring(Wiring)
+    case declared(ListKey.Delivery)
+    case detail(Detail)
+    case keptSamples([KeptSample], of: ChartSubject)
+    case timeline(ClusterTimeline, watching: [QueueID]?)
+    case leadership([QueueLeadership], of: [QueueID])
+    case readings([Reading])
+    /// The broker does not have this list, as without the plugin for it.
+    case absent(Source)
+}
+
+extension Query {
+    /// What a request needs besides its query.
+    struct Call: Sendable {
+        let endpoint: any Inspecting
+        let timeline: TimelineReader
+        /// The time since the request for the last timeline that was kept; nil if there is none of this endpoint.
+        let sinceTimeline: Duration?
+        /// See ``Precautions/recounts``.
+        let recounts: Bool
+    }
+
+    /// Sends the query, in one request or in several.
+    func ask(_ call: Call) async throws(EndpointError) -> Answer {
+        let endpoint = call.endpoint
+        switch self {
+        case .capabilities: return .capabilities(try await endpoint.capabilities())
+        case .overview:
+            let overview = try await endpoint.overview()
+            return .overview(call.recounts ? try await overview.recounted(at: endpoint) : overview)
+        case .nodes: return .nodes(try await endpoint.nodes())
+        case .vhosts: return .vhosts(try await endpoint.vhosts().sorted { $0.name < $1.name })
+        case .faults:
+            guard let injector = endpoint as? any FaultInjecting else {
+                throw .refused("faults", reason: "\(endpoint.address) does not support fault injection")
+            }
+            return .faults(try await injector.faults())
+        case .queues(let request):
+            let page = try await endpoint.queues(request)
+            return .queues(call.recounts ? try await page.recounted(request, at: endpoint) : page)
+        case .counts(let vhost):
+            return .counts(try await (endpoint as? any QueueCounting)?.census(vhost: vhost).map(CountedQueues.init))
+        case .queue(let id):
+            var queue = try await endpoint.queue(vhost: id.vhost, name: id.name)
+            if call.recounts, queue.type == .quorum {
+                queue.recount(by: try await endpoint.listedQueue(id, withStatistics: false))
+            }
+            return .queue(queue)
+        case .exchanges(let vhost): return .exchanges(try await endpoint.exchanges(ListRequest(vhost: vhost)))
+        case .connections(let vhost): return .connections(try await endpoint.connections(ListRequest(vhost: vhost)))
+        case .channels(let vhost): return .channels(try await endpoint.channels(ListRequest(vhost: vhost)))
+        case .wiring(let vhost): return .wiring(try await Wiring.read(endpoint, vhost: vhost))
+        case .declared(let key, let vhost): return .declared(try await key.fetch(key, endpoint, vhost))
+        case .detail(let target): return .detail(try await Detail.ask(endpoint, for: target))
+        case .keptSamples(let subject):
+            return .keptSamples(
+                try await (endpoint as? any HistoryKeeping)?.keptSamples(of: subject) ?? [], of: subject)
+        case .timeline(let queues):
+            return .timeline(
+                try await call.timeline.read(endpoint, watching: queues, since: call.sinceTimeline), watching: queues)
+        case .leadership(let queues):
+            return .leadership(try await QueueLeadership.ask(endpoint, about: queues), of: queues)
+        case .survey(let source): return try await source.read(at: endpoint).map { .readings([$0]) } ?? .absent(source)
+        case .alarms:
+            let nodes = try await (endpoint as? any Surveying)?.alarmedNodes() ?? []
+            return .readings([.alarms(nodes.map { NodeReport($0, state: .running) })])
+        case .object(let request): return .readings([try await request.read(at: endpoint)])
+        case .histories(let ids):
+            let found = try await (endpoint as? any Surveying)?.queuesWithPast(ids) ?? []
+            // Only the answer for a single queue names the owner of an exclusive one.
+            return .readings(found.filter { $0.queue.exclusive != true }.map { .queue($0.queue, past: $0.past) })
+        }
+    }
+}
+
+extension Overview {
+    /// The overview with the sums of the counts that the queues give themselves, if these fit one page.
+    fileprivate func recounted(at endpoint: any Inspecting) async throws(EndpointError) -> Self {
+        let size = EndpointCapabilities.largestPage
+        guard objectTotals.queues ?? .max <= size else { return self }
+        let queues = try await endpoint.queues(QueuePageRequest(pageSize: size, withStatistics: false)).items
+        func sum(_ count: (QueueInfo) -> Int?) -> Int { queues.compactMap(count).reduce(0, &+) }
+        var overview = self
+        overview.queueTotals.messages?.value = sum(\.messages)
+        overview.queueTotals.messagesReady?.value = sum(\.messagesReady)
+        overview.queueTotals.messagesUnacknowledged?.value = sum(\.messagesUnacknowledged)
+        return overview
+    }
+}
+
+extension Page<QueueInfo> {
+    /// The page with the counts that its quorum queues give themselves, in place of those from the statistics.
+    fileprivate func recounted(_ request: QueuePageRequest, at endpoint: any Inspecting) async throws(EndpointError)
+        -> Self
+    {
+        var (plain, page) = (request, self)
+        plain.withStatistics = false
+        let totals = Dictionary(try await endpoint.queues(plain).items.map { ($0.id, $0) }) { $1 }
+        for (place, queue) in items.enumerated() { page.items[place].recount(by: totals[queue.id]) }
+        return page
+    }
+}
+
+extension QueueInfo {
+    /// A quorum queue takes the counts of its row in the list without statistics.
+    fileprivate mutating func recount(by own: QueueInfo?) {
+        guard self.type == .quorum, let own, own.messages != nil else { return }
+        (self.messages, self.messagesReady, self.messagesUnacknowledged) = (
+            own.messages, own.messagesReady, own.messagesUnacknowledged
+        )
+    }
+}

@@ -1,0 +1,48 @@
+/// Tells a distant broker from a busy one. Both answer slowly, but only the busy one gets slower when it is asked several
+/// things at once. So a distant broker gets more requests at once, and a busy one fewer.
+struct LinkEstimate: Sendable {
+    /// Two requests at once are needed to notice that a broker has recovered.
+    static let concurrencyRange = 2...8
+    /// A reply that takes this many times as long as the quickest one has waited for the broker. Behind one other request
+    /// it would take twice as long.
+    private static let slowdown = 1.7
+    /// So many replies that have overlapped with others make one decision.
+    private static let repliesPerDecision = 6
+    /// The broker keeps up if at most so many of them are slow. It is busy if at least half of them are.
+    private static let toleratedSlowReplies = 1
+    /// The quickest reply is taken from so many recent ones, so that a change of the route is noticed.
+    private static let memory = 100
+
+    /// How many requests may be in flight.
+    private(set) var concurrency = 4
+    private(set) var isBusy = false
+    /// The time of the quickest recent reply; zero before the first, and for the embedded broker.
+    private(set) var roundTrip = Duration.zero
+    private var recent = Ring<Duration>(capacity: LinkEstimate.memory)
+    private var overlapped: [Duration] = []
+
+    /// The part of each reply time in which the broker does no work.
+    var distance: Duration { isBusy ? .zero : roundTrip }
+
+    mutating func record(_ replyTime: Duration, wasAlone: Bool) {
+        recent.append(replyTime)
+        roundTrip = recent.min() ?? replyTime
+        guard !wasAlone else { return }
+        overlapped.append(replyTime)
+        guard overlapped.count == Self.repliesPerDecision else { return }
+        let slow = overlapped.count { $0 > roundTrip * Self.slowdown }
+        overlapped = []
+        if slow <= Self.toleratedSlowReplies {
+            isBusy = false
+            concurrency = min(concurrency * 2, Self.concurrencyRange.upperBound)
+        } else if slow * 2 >= Self.repliesPerDecision {
+            slowDown()
+        }
+    }
+
+    /// Also called for a request that has timed out.
+    mutating func slowDown() {
+        concurrency = max(concurrency / 2, Self.concurrencyRange.lowerBound)
+        isBusy = concurrency == Self.concurrencyRange.lowerBound
+    }
+}

@@ -1,0 +1,54 @@
+/// A query that a panel or the diagnosis wants answered, how often, and how urgently.
+struct Need: Hashable, Sendable {
+    enum Priority: Comparable, Sendable {
+        /// Never waits for another request.
+        case nodes
+        /// What is on the screen. One such request can always be sent.
+        case screen
+        /// The single rows of a long list.
+        case rows
+        /// What the diagnosis and hidden panels need.
+        case background
+
+        /// Requests are sent in the order of their due times plus this delay, so that no priority starves.
+        var delay: Duration {
+            switch self {
+            case .nodes, .screen: .zero
+            case .rows: .seconds(1)
+            case .background: .seconds(5)
+            }
+        }
+    }
+
+    let query: Query
+    let priority: Priority
+    /// Nil for a query that is answered once.
+    let pace: Pace?
+    /// Where the console shows the answer, if anywhere.
+    var resource: Resource?
+}
+
+/// How often a query is repeated.
+struct Pace: Hashable, Sendable {
+    var interval: Duration
+    /// The interval is at least this many times what an answer costs the broker. Distance is not a cost.
+    var costFactor = PollingLimits.costFactor
+    /// The cost does not stretch the interval beyond this.
+    var maxInterval = PollingLimits.maxInterval
+
+    /// Requests are sent at multiples of this time, so that those of one refresh stay together.
+    var beat: Duration {
+        let common = PollingLimits.minRemoteListInterval
+        return interval.rounded(.down, to: common) == interval ? common : interval
+    }
+
+    func interval(cost: Duration) -> Duration {
+        max(interval, min(cost * costFactor, maxInterval).rounded(.up, to: beat))
+    }
+}
+
+extension Duration {
+    func rounded(_ rule: FloatingPointRoundingRule, to step: Duration) -> Duration {
+        step * Int((self / step).rounded(rule))
+    }
+}

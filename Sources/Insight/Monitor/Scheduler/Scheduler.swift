@@ -1,0 +1,239 @@
+import WarrenManagementModel
+
+/// Decides which query to send when. It has no clock and no sockets: the time is an argument, and ``PollingClient`` sends the
+/// requests.
+///
+/// - Needs for the same query are merged. A new query is due at once, and a reply that is no longer needed is dropped.
+/// - The most urgent queries go first, as many at once as the ``LinkEstimate`` allows.
+/// - A query that costs the broker much is repeated less often.
+/// - A query that fails or hangs does not stop the others.
+struct Scheduler: Sendable {
+    /// A query that has been sent.
+    struct Request: Sendable {
+        let id: Int
+        let need: Need
+        let sentAt: Duration
+        fileprivate var wasAlone = true
+
+        var query: Query { need.query }
+    }
+
+    /// What is known of one query.
+    struct Slot: Sendable {
+        /// Empty while the query is only remembered. The most urgent comes first.
+        fileprivate var needs: [Need] = []
+        fileprivate var requestID: Int?
+        /// When it became due out of turn: because it is new, or after a manual refresh.
+        fileprivate var forcedAt: Duration?
+        /// Nil unless it waits to be sent.
+        fileprivate var dueAt: Duration?
+        fileprivate var notBefore = Duration.zero
+        /// The times of the replies that made up the last answer.
+        fileprivate var replyTimes: [Duration] = []
+        fileprivate(set) var sentAt: Duration?
+        fileprivate(set) var answeredAt: Duration?
+        /// How often it is sent at present; nil if only once.
+        fileprivate(set) var interval: Duration?
+        /// The failures since the last answer, and the last of them.
+        fileprivate(set) var failures = 0
+        fileprivate(set) var error: EndpointError?
+
+        var isInFlight: Bool { requestID != nil }
+    }
+
+    /// A request that takes this much longer than a few round trips is hanging, and gives its place to another.
+    private static let hangingTime = Duration.seconds(5)
+
+    private(set) var link = LinkEstimate()
+    private(set) var inFlight: [Request] = []
+    /// While paused, only new queries and manual refreshes are sent.
+    var isPaused = false {
+        didSet { if isPaused != oldValue { planAll() } }
+    }
+    private var slots: [Query: Slot] = [:]
+    private var needs: [Need] = []
+    private var nextID = 0
+    /// The broker has asked for a pause until this time.
+    private var throttledUntil = Duration.zero
+
+    subscript(query: Query) -> Slot { slots[query] ?? Slot() }
+
+    // MARK: Needs
+
+    /// Replaces all needs. Of those that are equally urgent, the first is sent first.
+    ///
+    /// - Parameter remembered: Queries whose answers are still stored. If they are needed again, they wait for their turn.
+    mutating func need(_ needs: [Need], remembering remembered: some Sequence<Query> = [], at now: Duration) {
+        guard needs != self.needs else { return }
+        self.needs = needs
+        let previous = exchange(&slots, with: [:])
+        for query in remembered {
+            slots[query] = previous[query]
+            slots[query]?.needs = []
+        }
+        for (query, merged) in Dictionary(grouping: needs, by: \.query) {
+            slots[query] = previous[query] ?? Slot(forcedAt: now)
+            slots[query]?.needs = merged.sorted { $0.priority < $1.priority }
+        }
+        planAll()
+    }
+
+    /// Makes queries due at once, also after a refusal.
+    mutating func refresh(at now: Duration, where isWanted: (Need, _ interval: Duration?) -> Bool) {
+        for need in needs where isWanted(need, self[need.query].interval) {
+            update(need.query) { slot in
+                slot.forcedAt = slot.forcedAt ?? now
+                slot.notBefore = .zero
+            }
+        }
+    }
+
+    /// Treats a query as new. A reply that is on its way will be dropped.
+    mutating func restart(_ query: Query, at now: Duration) {
+        update(query) { $0 = Slot(needs: $0.needs, forcedAt: now) }
+    }
+
+    /// Does not send a query before a time, unless it is refreshed.
+    mutating func postpone(_ query: Query, until time: Duration) { update(query) { $0.notBefore = time } }
+
+    /// Gives up the requests in flight and makes everything due, as for another endpoint.
+    mutating func startOver(at now: Duration) {
+        inFlight = []
+        link = LinkEstimate()
+        slots = slots.mapValues {
+            Slot(needs: $0.needs, forcedAt: now, answeredAt: $0.answeredAt, interval: $0.interval)
+        }
+        planAll()
+    }
+
+    // MARK: Requests
+
+    /// Returns the requests to send now, of the queries that may be sent.
+    mutating func dispatch(at now: Duration, where isAllowed: (Query) -> Bool = { _ in true }) -> [Request] {
+        guard throttledUntil <= now else { return [] }
+        let due = needs.compactMap { need -> (need: Need, deadline: Duration)? in
+            guard let dueAt = slots[need.query]?.dueAt, dueAt <= now, isAllowed(need.query) else { return nil }
+            return (need, dueAt + need.priority.delay)
+        }
+        var requests: [Request] = []
+        for (need, _) in due.sorted(by: { $0.deadline < $1.deadline }) where hasRoom(for: need, at: now) {
+            let request = Request(id: nextID, need: need, sentAt: now, wasAlone: inFlight.isEmpty)
+            nextID += 1
+            for index in inFlight.indices { inFlight[index].wasAlone = false }
+            inFlight.append(request)
+            requests.append(request)
+            update(need.query) { slot in
+                slot.requestID = request.id
+                slot.sentAt = now
+                slot.forcedAt = nil
+            }
+        }
+        return requests
+    }
+
+    private func hasRoom(for need: Need, at now: Duration) -> Bool {
+        guard !inFlight.contains(where: { $0.query == need.query }) else { return false }
+        // Turning pages quickly must not make the broker sort several at once.
+        if let resource = need.resource, inFlight.contains(where: { $0.need.resource == resource }) { return false }
+        if need.priority <= .screen, !inFlight.contains(where: { $0.need.priority == need.priority }) { return true }
+        return inFlight.count < LinkEstimate.concurrencyRange.upperBound
+            && inFlight.count { now < hangsAt($0) } < link.concurrency
+    }
+
+    private func hangsAt(_ request: Request) -> Duration {
+        request.sentAt + Self.hangingTime + link.roundTrip * link.concurrency
+    }
+
+    /// Ends a request. Returns it unless its reply is no longer wanted.
+    ///
+    /// - Parameters:
+    ///   - replyTimes: See ``ReplyTimes``.
+    ///   - work: How long the broker has taken, if those times do not tell.
+    @discardableResult
+    mutating func finish(
+        _ id: Int, error: EndpointError? = nil, replyTimes: [Duration] = [], work: Duration? = nil, at now: Duration
+    ) -> Request? {
+        guard let index = inFlight.firstIndex(where: { $0.id == id }) else { return nil }
+        let request = inFlight.remove(at: index)
+        let distance = link.distance
+        for time in replyTimes { link.record(time, wasAlone: request.wasAlone) }
+        if case .timedOut? = error { link.slowDown() }
+        if case .throttled(let wait)? = error {
+            throttledUntil = max(
+                throttledUntil, now + min(wait ?? PollingLimits.throttledRetry, PollingLimits.maxInterval))
+        }
+        if link.distance != distance { planAll() }
+        guard self[request.query].requestID == id else { return nil }
+        let elapsed = now - request.sentAt
+        update(request.query) { slot in
+            slot.requestID = nil
+            slot.error = error
+            if let error {
+                slot.failures += 1
+                slot.notBefore = now + Self.pause(after: error, elapsed: elapsed)
+                // The broker has done the work, even if it has failed at the end.
+                if !error.isTemporary { slot.replyTimes = [elapsed] }
+            } else {
+                slot.failures = 0
+                slot.answeredAt = now
+                slot.replyTimes = work == nil && !replyTimes.isEmpty ? replyTimes : [work ?? elapsed]
+            }
+        }
+        return request
+    }
+
+    private static func pause(after error: EndpointError, elapsed: Duration) -> Duration {
+        if case .forbidden = error { return PollingLimits.refusedRetry }
+        return error.isUnanswered ? min(elapsed, PollingLimits.maxInterval) : .zero
+    }
+
+    // MARK: Times
+
+    /// When ``dispatch(at:where:)`` has something new to do, unless a request ends before.
+    func nextWake(after now: Duration) -> Duration? {
+        (slots.values.compactMap(\.dueAt) + inFlight.map(hangsAt) + [throttledUntil]).filter { $0 > now }.min()
+    }
+
+    /// How often a query would be sent for one pace alone.
+    func interval(of query: Query, at pace: Pace) -> Duration { pace.interval(cost: cost(of: self[query])) }
+
+    /// When an answer has missed two refreshes, each of which must travel to the broker and back.
+    func expiry(ofAnswerAt time: Duration, interval: Duration) -> Duration {
+        time + (max(interval, PollingLimits.minInterval) + link.roundTrip) * PollingLimits.missedRefreshes
+    }
+
+    private func cost(of slot: Slot) -> Duration {
+        slot.replyTimes.reduce(.zero) { $0 + max(.zero, $1 - link.distance) }
+    }
+
+    private mutating func update(_ query: Query, _ change: (inout Slot) -> Void) {
+        guard var slot = slots[query] else { return }
+        change(&slot)
+        slots[query] = planned(slot)
+    }
+
+    private mutating func planAll() { slots = slots.mapValues(planned) }
+
+    /// The slot with its interval and its due time.
+    private func planned(_ slot: Slot) -> Slot {
+        var slot = slot
+        slot.dueAt = nil
+        guard !slot.needs.isEmpty else { return slot }
+        let cost = cost(of: slot)
+        let pace = slot.needs.compactMap(\.pace).min { $0.interval(cost: cost) < $1.interval(cost: cost) }
+        slot.interval = pace?.interval(cost: cost)
+        guard !slot.isInFlight else { return slot }
+        var turn = slot.forcedAt
+        if turn == nil, !isPaused, let sentAt = slot.sentAt {
+            if let pace, let interval = slot.interval {
+                let retry = PollingLimits.listRetry * slot.failures
+                let wait = slot.error?.isTemporary == true ? min(interval, retry) : interval
+                turn = sentAt.rounded(.down, to: pace.beat) + wait
+            } else if slot.error != nil {
+                turn = sentAt + min(PollingLimits.singleRetry * slot.failures, PollingLimits.maxInterval)
+            }
+        }
+        slot.dueAt = turn.map { max($0, slot.notBefore) }
+        return slot
+    }
+}

@@ -1,0 +1,238 @@
+import WarrenDiagnosis
+import WarrenManagementModel
+
+/// What the store needs to make the page of queues in the chosen vhost.
+struct QueueList: Sendable {
+    /// False for a monitor that always requests pages.
+    var mayCount = true
+    /// An endpoint that could not count is asked again at this time: a node may have been down.
+    var refusedUntil = Duration.zero
+    var hasTypes = true
+    /// The queues in the last page of the broker, and in the last counts, without a filter.
+    var size: (listed: Int?, counted: Int?)
+    var counted = CountedList()
+    /// What the page was last arranged for.
+    var arrangement: (request: QueuePageRequest, filter: QueueFilter?)?
+    /// The answers for single queues that have not reached the page yet.
+    var rows = RowsRead()
+    /// The queues that were read in full, until ``ClusterWatch`` has seen them.
+    var unwatched: Page<QueueInfo>?
+    /// Why no page can be made of the shared list, such as an invalid expression.
+    var filterError: EndpointError?
+    /// When each queue was purged, and its count of ready messages then.
+    var purges: [QueueID: (at: Duration, ready: Int)] = [:]
+}
+
+/// The page of queues is cut from the list of all queues, made from the counts of all queues, or sorted by the broker.
+extension Store {
+    /// RabbitMQ's counts are up to two of its intervals old, and a list may be as old again.
+    private static let purgeIntervals = 3
+
+    /// Whether the queues of the vhost fill more than one page, and the endpoint can count them.
+    var hasManyQueues: Bool {
+        guard queueList.mayCount, queueList.refusedUntil <= state.time, state.capabilities?.countableQueues != nil
+        else { return false }
+        // The size of a page is believed before that of the counts: if they differ, the two ways must not alternate.
+        let inVhost = queueList.size.listed ?? queueList.size.counted ?? .max
+        return min(length(of: .queues), inVhost) > EndpointCapabilities.largestPage
+    }
+
+    /// Only the broker can sort or filter by figures that the counts do not have.
+    func counting(for demand: Demand) -> Circumstances.Counting {
+        guard hasManyQueues else { return .off }
+        let example = QueueInfo.counted(hasType: queueList.hasTypes)
+        let canSort = demand.page.sort.map { $0.number(of: example) != nil || $0.text(of: example) != nil } ?? true
+        guard canSort, demand.focus.filter?.canJudge(example) != false else { return .off }
+        return switch queueList.counted.counted?.counts.source {
+        case .prometheus?: .prometheus
+        case .management?: .management
+        case nil: .untried
+        }
+    }
+
+    /// Shows a new order or filter at once, if what is stored is enough for that.
+    mutating func rearrangeQueues(_ demand: Demand) {
+        let wanted = (demand.page, demand.focus.filter)
+        guard exchange(&queueList.arrangement, with: wanted).map({ $0 != wanted }) == true else { return }
+        if shared.contains(.queues) {
+            showPageOfAllQueues(demand.page)
+        } else if counting(for: demand) != .off {
+            queueList.counted.arrange(demand.page, demand.focus.filter)
+            showCounted(demand)
+        } else if state.counted == nil {
+            sortLoadedQueues(for: demand.page)
+        }
+    }
+
+    // MARK: Pages
+
+    mutating func receive(_ answer: Page<QueueInfo>, to query: Query, _ demand: Demand, at now: Duration) {
+        guard case .queues(let request) = query else { return }
+        var page = answer
+        if query == .allQueues, !page.isComplete { whole.queues = Sample() }
+        let isWholeList = query == .allQueues && page.isComplete
+        guard isWholeList || request == demand.page else { return }
+        page.items = state.history.record(page.items, at: now)
+        if isWholeList { whole.queues.store(page.items, at: now) }
+        if isWholeList, shared.contains(.queues) {
+            showPageOfAllQueues(demand.page)
+        } else if request == demand.page {
+            if page.isWhole || page.isUnsorted, let sort = request.sort {
+                page.items = page.items.sorted(by: sort, descending: request.descending)
+            }
+            show(page, for: request, at: now)
+        }
+        queueList.unwatched = state.queues.sampledAt == now ? state.queues.value : nil
+    }
+
+    /// Like RabbitMQ's, a page past the end is the first.
+    mutating func showPageOfAllQueues(_ request: QueuePageRequest) {
+        guard let (queues, time) = whole.queues.news(since: nil) else { return }
+        do throws(EndpointError) {
+            var existing = request
+            if request.page > 1, try request.page(of: queues).items.isEmpty { existing.page = 1 }
+            show(try existing.page(of: queues), for: request, at: time)
+        } catch {
+            queueList.filterError = error
+        }
+    }
+
+    private mutating func show(_ page: Page<QueueInfo>, for request: QueuePageRequest, at time: Duration) {
+        state.queues.store(page, at: time)
+        state.listedQueues = request
+        state.depthsReadAt = nil
+        queueList.size.listed = shared.contains(.queues) ? nil : page.totalCount
+        queueList.filterError = nil
+        forgetCounts()
+    }
+
+    /// A part of the list is not sorted here: its first rows would not be those of the whole list.
+    private mutating func sortLoadedQueues(for request: QueuePageRequest) {
+        var sameButOrder = state.listedQueues
+        sameButOrder.sort = request.sort
+        sameButOrder.descending = request.descending
+        guard sameButOrder == request, let sort = request.sort, let page = state.queues.value, page.isWhole else {
+            return
+        }
+        state.queues.value?.items = page.items.sorted(by: sort, descending: request.descending)
+        state.listedQueues = request
+    }
+
+    // MARK: Counts
+
+    mutating func receive(_ counts: CountedQueues?, _ demand: Demand, at now: Duration) {
+        guard let counts else {
+            queueList.refusedUntil = now + PollingLimits.maxInterval
+            return
+        }
+        queueList.counted.store(counts, at: now)
+        queueList.hasTypes = counts.hasTypes
+        queueList.size.counted = counts.counts.entries.count
+        guard counting(for: demand) != .off else { return forgetCounts() }
+        queueList.counted.arrange(demand.page, demand.focus.filter)
+        showCounted(demand)
+        state.queues.sampledAt = now
+        state.history.record(counts: state.queues.value?.items ?? [], at: now)
+    }
+
+    private mutating func showCounted(_ demand: Demand) {
+        guard let (page, counted) = queueList.counted.listed(demand.page, onScreen: demand.focus.rows) else { return }
+        state.queues.value = page
+        state.counted = counted
+        state.listedQueues = demand.page
+    }
+
+    mutating func forgetCounts() {
+        queueList.counted = CountedList()
+        state.counted = nil
+    }
+
+    // MARK: Single queues
+
+    mutating func receive(alone answer: QueueInfo, _ demand: Demand, at now: Duration) {
+        var queue = answer
+        // RabbitMQ 4.3 still reports a classic queue as running after its node went down.
+        let home = queue.node.flatMap { state.cluster[$0] }
+        if home?.isAway == true, home?.state != .minority, !queue.isReplicated { queue.state = "down" }
+        queueList.rows.queues.append(queue)
+        if queue.id == demand.selected { state.queue.store(queue, at: now) }
+    }
+
+    mutating func notePurge(of id: QueueID, at now: Duration) {
+        if let ready = loadedQueue(id)?.messagesReady, ready > 0 { queueList.purges[id] = (now, ready) }
+    }
+
+    /// Makes the row, the detail and the history of each queue agree. It is called once for all answers of a refresh.
+    mutating func reconcileQueues(_ demand: Demand, at now: Duration) {
+        let rows = exchange(&queueList.rows, with: RowsRead())
+        if state.counted != nil {
+            addToCounts(rows, demand, at: now)
+        } else {
+            for queue in rows.queues where queue.id == demand.selected { addToPage(queue, at: now) }
+        }
+        if let row = demand.selected.flatMap(row(of:)) { state.queue.value?.takeFigures(of: row) }
+        let lag = (state.capabilities?.statisticsInterval ?? .zero) * Self.purgeIntervals
+        let listedAt = state.queues.sampledAt ?? now
+        // Publishers may have filled the queue again, so a lower count may never come.
+        queueList.purges = queueList.purges.filter { id, purge in
+            loadedQueue(id)?.messagesReady ?? 0 >= purge.ready && listedAt <= purge.at + lag
+        }
+        state.pendingPurges = Set(queueList.purges.keys)
+    }
+
+    private mutating func addToCounts(_ rows: RowsRead, _ demand: Demand, at now: Duration) {
+        guard !rows.queues.isEmpty || !rows.gone.isEmpty else { return }
+        let queues = queueList.counted.store(rows, history: &state.history, at: now)
+        guard counting(for: demand) != .off else { return }
+        if !rows.gone.isEmpty { queueList.counted.arrange(demand.page, demand.focus.filter) }
+        showCounted(demand)
+        let total = state.counted?.counts.entries.count ?? 0
+        queueList.unwatched = Page(
+            items: queues, page: 1, pageSize: queues.count, filteredCount: total, totalCount: total)
+    }
+
+    private mutating func addToPage(_ answer: QueueInfo, at now: Duration) {
+        let place = state.queues.value?.items.firstIndex { $0.id == answer.id }
+        // The statistics of a single queue outlive its node.
+        guard place.flatMap({ state.queues.value?.items[$0].isDown }) != true else { return }
+        let queue = state.history.record(detail: answer, at: now, isListed: place != nil)
+        state.queue.value = queue
+        if let place { state.queues.value?.items[place].takeFigures(of: queue) }
+        if let place = whole.queues.value?.firstIndex(where: { $0.id == queue.id }) {
+            whole.queues.value?[place].takeFigures(of: queue)
+        }
+    }
+
+    private func row(of id: QueueID) -> QueueInfo? {
+        state.queues.value?.items.first { $0.id == id } ?? state.counted?.offPage.first { $0.id == id }
+    }
+
+    private func loadedQueue(_ id: QueueID) -> QueueInfo? {
+        row(of: id) ?? state.queue.value.flatMap { $0.id == id ? $0 : nil }
+    }
+}
+
+extension QueueInfo {
+    /// Takes the figures of a newer sample of the same queue, if that has any.
+    fileprivate mutating func takeFigures(of newer: QueueInfo) {
+        guard newer.messagesReady != nil else { return }
+        self.messages = newer.messages ?? self.messages
+        self.messagesReady = newer.messagesReady ?? self.messagesReady
+        self.messagesUnacknowledged = newer.messagesUnacknowledged ?? self.messagesUnacknowledged
+        self.messagesDelayed = newer.messagesDelayed ?? self.messagesDelayed
+        self.messagesReturned = newer.messagesReturned ?? self.messagesReturned
+        self.messagesDeadLettered = newer.messagesDeadLettered ?? self.messagesDeadLettered
+        self.messagesByPriority = newer.messagesByPriority ?? self.messagesByPriority
+        self.messagesDetails = newer.messagesDetails ?? self.messagesDetails
+        self.messagesReadyDetails = newer.messagesReadyDetails ?? self.messagesReadyDetails
+        self.messagesUnacknowledgedDetails = newer.messagesUnacknowledgedDetails ?? self.messagesUnacknowledgedDetails
+        self.messageBytes = newer.messageBytes ?? self.messageBytes
+        self.messageBytesReady = newer.messageBytesReady ?? self.messageBytesReady
+        self.messageBytesUnacknowledged = newer.messageBytesUnacknowledged ?? self.messageBytesUnacknowledged
+        self.messageBytesPersistent = newer.messageBytesPersistent ?? self.messageBytesPersistent
+        self.messageStats = newer.messageStats ?? self.messageStats
+        self.consumers = newer.consumers ?? self.consumers
+        self.consumerUtilisation = newer.consumerUtilisation ?? self.consumerUtilisation
+        self.memory = newer.memory ?? self.memory
+    }
+}

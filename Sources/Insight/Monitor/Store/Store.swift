@@ -1,0 +1,246 @@
+import WarrenDiagnosis
+import WarrenManagementModel
+
+/// Keeps the answers as the samples of a ``MonitorState``, with their history. A figure that several answers have is stored
+/// once, from the newest of them.
+struct Store: Sendable {
+    /// The last lists of all vhosts. The diagnosis reads them, and the panels get their part of the same answers.
+    struct WholeLists {
+        var queues = Sample<[QueueInfo]>()
+        var exchanges = Sample<[ExchangeInfo]>()
+        var connections = Sample<[ConnectionInfo]>()
+        var channels = Sample<[ChannelInfo]>()
+        var bindings = Sample<[BindingInfo]>()
+        var consumers = Sample<[ConsumerInfo]>()
+    }
+
+    private static let pagedLists: [Resource] = [.queues, .exchanges, .connections, .channels]
+
+    var state: MonitorState
+    /// The query that each sample comes from.
+    private(set) var sources: [Resource: Query] = [:]
+    /// See ``Circumstances/shared``.
+    private(set) var shared: Set<Resource> = []
+    @Indirect var whole = WholeLists()
+    var queueList = QueueList()
+    /// The length of each list of all vhosts, by its own last answer.
+    private var lengths: [Resource: Int] = [:]
+
+    init(_ state: MonitorState) { self.state = state }
+
+    // MARK: The size of the broker
+
+    /// The overview and the list itself may disagree. The larger figure counts, so that the ways to read it do not alternate.
+    func length(of list: Resource) -> Int {
+        let totals = state.overview.value?.objectTotals
+        let total: Int? =
+            switch list {
+            case .queues: totals?.queues ?? state.capabilities?.countableQueues
+            case .exchanges: totals?.exchanges
+            case .connections: totals?.connections
+            case .channels: totals?.channels
+            default: nil
+            }
+        return min(max(total ?? 0, lengths[list] ?? 0), QueueCounts.maxSize)
+    }
+
+    /// See ``Circumstances/long``.
+    var longLists: Set<Resource> { Set(Self.pagedLists.filter { length(of: $0) > EndpointCapabilities.largestPage }) }
+
+    /// The lists that can be shared with a diagnosis. For a vhost that is missing or closed, the broker itself must say so.
+    func shareableLists(in vhost: String?) -> Set<Resource> {
+        guard vhost == nil || state.vhosts.value?.contains(where: { $0.name === vhost && !$0.isClosed }) == true else {
+            return []
+        }
+        let short = Set(Self.pagedLists).subtracting(longLists)
+        let hasFewConsumers = state.overview.value?.objectTotals.consumers ?? 0 <= Wiring.maxConsumers
+        return short.contains(.queues) && hasFewConsumers ? short.union([.wiring]) : short
+    }
+
+    // MARK: Demand
+
+    /// Takes the sources of the samples from the panels' needs, and shows what is known already of a changed demand.
+    mutating func follow(_ needs: [Need], shared: Set<Resource>, _ demand: Demand) {
+        let wasShared = exchange(&self.shared, with: shared)
+        // These have a source only while there is an object to ask about.
+        for resource in [Resource.queue, .detail, .leadership] { sources[resource] = nil }
+        for need in needs {
+            if let resource = need.resource { sources[resource] = need.query }
+        }
+        for resource in shared where sources[resource] != nil {
+            if !wasShared.contains(resource) || state[outlineOf: resource].value == nil {
+                showPart(of: resource, demand)
+            }
+        }
+        rearrangeQueues(demand)
+    }
+
+    /// Drops the lists of the previous vhost. Returns the queries that must be sent again, even if they stay the same.
+    mutating func leaveVhost() -> [Query] {
+        let left = sources.filter { $0.key.isPerVhost }
+        for resource in left.keys {
+            state[outlineOf: resource] = Sample()
+            sources[resource] = nil
+        }
+        state.counted = nil
+        queueList = QueueList(mayCount: queueList.mayCount)
+        return left.filter { !shared.contains($0.key) }.map(\.value)
+    }
+
+    // MARK: Answers
+
+    /// Stores an answer. Those about the nodes and the leaders go through ``ClusterWatch``.
+    mutating func receive(_ answer: Answer, to query: Query, _ demand: Demand, at now: Duration) {
+        switch answer {
+        case .overview(let overview): state.overview.store(state.history.record(overview, at: now), at: now)
+        case .vhosts(let vhosts): state.vhosts.store(vhosts, at: now)
+        case .queues(let page):
+            if query == .allQueues { lengths[.queues] = page.filteredCount }
+            receive(page, to: query, demand, at: now)
+        case .counts(let counts):
+            if query == .counts(vhost: nil), let counts { lengths[.queues] = counts.counts.entries.count }
+            receive(counts, demand, at: now)
+        case .queue(let queue): receive(alone: queue, demand, at: now)
+        case .exchanges(let page):
+            if query == .exchanges(vhost: nil) { keepWhole(page, of: .exchanges, in: \.exchanges, demand, at: now) }
+            if query == .exchanges(vhost: demand.page.vhost), !isPart(.exchanges, page) { show(page, at: now) }
+        case .connections(let page):
+            if query == .connections(vhost: nil) {
+                keepWhole(page, of: .connections, in: \.connections, demand, at: now)
+            }
+            if query == .connections(vhost: demand.page.vhost), !isPart(.connections, page) { show(page, at: now) }
+        case .channels(let page):
+            if query == .channels(vhost: nil) { keepWhole(page, of: .channels, in: \.channels, demand, at: now) }
+            if query == .channels(vhost: demand.page.vhost), !isPart(.channels, page) { show(page, at: now) }
+        case .wiring(let wiring): state.wiring.store(wiring, at: now)
+        case .declared(let deliver): deliver(&state, now)
+        case .detail(let detail): state.detail.store(detail, at: now)
+        case .keptSamples(let samples, let subject): state.history.record(kept: samples, of: subject, at: now)
+        case .readings(let readings): for reading in readings { receive(reading, demand, at: now) }
+        case .capabilities, .nodes, .faults, .timeline, .leadership, .absent: break
+        }
+    }
+
+    mutating func receive(_ error: EndpointError, to query: Query, _ demand: Demand, at now: Duration) {
+        switch (query, error) {
+        case (.queue(let id), .notFound), (.queue(let id), .forbidden): queueList.rows.gone.insert(id)
+        case (.survey(.bindings), _) where !error.isTemporary:
+            whole.bindings = Sample(sampledAt: now)
+            showPart(of: .wiring, demand)
+        case (.survey(.consumers), _) where !error.isTemporary:
+            whole.consumers = Sample(sampledAt: now)
+            showPart(of: .wiring, demand)
+        default: break
+        }
+    }
+
+    private mutating func receive(_ reading: Reading, _ demand: Demand, at now: Duration) {
+        switch reading {
+        case .counts(let entries): lengths[.queues] = entries.count
+        case .exchanges(let list): lengths[.exchanges] = list.count
+        case .connections(let list): lengths[.connections] = list.count
+        case .channels(let list): lengths[.channels] = list.count
+        case .queue(let queue, let past?): state.history.record(past: past, of: queue.id, at: now)
+        case .bindings(let list):
+            whole.bindings = longLists.contains(.queues) ? Sample() : Sample(value: list, sampledAt: now)
+            showPart(of: .wiring, demand)
+        case .consumers(let list):
+            whole.consumers = longLists.contains(.queues) ? Sample() : Sample(value: list, sampledAt: now)
+            showPart(of: .wiring, demand)
+        default: break
+        }
+    }
+
+    private mutating func keepWhole<Item>(
+        _ page: Page<Item>, of resource: Resource, in list: WritableKeyPath<WholeLists, Sample<[Item]>>,
+        _ demand: Demand, at now: Duration
+    ) {
+        lengths[resource] = page.filteredCount
+        whole[keyPath: list] = page.isComplete ? Sample(value: page.items, sampledAt: now) : Sample()
+        showPart(of: resource, demand)
+    }
+
+    /// Whether the panels get this page as a part of the whole list.
+    private func isPart<Item>(_ resource: Resource, _ page: Page<Item>) -> Bool {
+        shared.contains(resource) && page.isComplete
+    }
+
+    /// Gives the panels their vhost's part of a shared list, once they have asked for it.
+    private mutating func showPart(of resource: Resource, _ demand: Demand) {
+        guard shared.contains(resource), sources[resource] != nil else { return }
+        let vhost = demand.page.vhost
+        func part<Item>(_ list: Sample<[Item]>, _ vhostOf: (Item) -> String?) -> Sample<[Item]> {
+            vhost == nil ? list : list.map { $0.filter { vhostOf($0) === vhost } }
+        }
+        switch resource {
+        case .queues: showPageOfAllQueues(demand.page)
+        case .exchanges:
+            if let (list, time) = part(whole.exchanges, \.vhost).news(since: nil) { show(Page(whole: list), at: time) }
+        case .connections:
+            if let (list, time) = part(whole.connections, \.vhost).news(since: nil) {
+                show(Page(whole: list), at: time)
+            }
+        case .channels:
+            if let (list, time) = part(whole.channels, \.vhost).news(since: nil) { show(Page(whole: list), at: time) }
+        case .wiring:
+            guard let time = whole.bindings.sampledAt, whole.consumers.sampledAt != nil else { return }
+            let wiring = Wiring(
+                bindings: part(whole.bindings, \.vhost).value, consumers: part(whole.consumers, \.queue?.vhost).value)
+            state.wiring.store(wiring, at: time)
+        default: break
+        }
+    }
+
+    private mutating func show(_ page: Page<ExchangeInfo>, at time: Duration) {
+        state.exchanges.store(page, at: time)
+        state.history.record(exchanges: page.items, at: time)
+    }
+
+    private mutating func show(_ page: Page<ConnectionInfo>, at time: Duration) {
+        state.connections.store(page, at: time)
+        state.history.record(connections: page.items, at: time)
+    }
+
+    private mutating func show(_ page: Page<ChannelInfo>, at time: Duration) {
+        state.channels.store(page, at: time)
+        state.history.record(channels: page.items, at: time)
+    }
+
+    // MARK: Freshness
+
+    /// Gives each sample the interval and the last error of its source, and marks the stale ones.
+    /// - Returns: Whether a sample on the screen is late, and when the next one will be.
+    mutating func updateFreshness(from scheduler: Scheduler, _ demand: Demand, at now: Duration) -> (
+        isLate: Bool, nextExpiry: Duration?
+    ) {
+        var isLate = false
+        var expiries: [Duration] = []
+        for (resource, query) in sources {
+            let slot = scheduler[query]
+            var sample = state[outlineOf: resource]
+            sample.interval = slot.interval ?? sample.interval
+            sample.error = slot.error ?? (resource == .queues ? queueList.filterError : nil)
+            if let sampledAt = sample.sampledAt {
+                let expiry = demand.isPaused ? nil : scheduler.expiry(ofAnswerAt: sampledAt, interval: sample.interval)
+                sample.isStale = slot.failures >= PollingLimits.missedRefreshes || expiry.map { $0 <= now } == true
+                if let expiry, expiry > now, demand.isOnScreen(resource) { expiries.append(expiry) }
+            }
+            // A missing object or permission does not make the endpoint stale.
+            if sample.isStale, sample.error?.isRefusal != true, demand.isOnScreen(resource) { isLate = true }
+            // The vhost was deleted or is closed to this user: its lists go, so that no action can use their rows.
+            switch sample.error {
+            case .notFound, .forbidden: if resource.isPerVhost, resource != .wiring { sample.value = nil }
+            default: break
+            }
+            state[outlineOf: resource] = sample
+        }
+        if state.queues.value == nil, state.counted != nil { forgetCounts() }
+        return (isLate, expiries.min())
+    }
+}
+
+extension Page {
+    /// Whether no further page of the largest size follows. Unlike ``isWhole``, it allows for objects that have gone
+    /// while the broker made the page.
+    var isComplete: Bool { isWhole || filteredCount <= EndpointCapabilities.largestPage }
+}

@@ -1,0 +1,98 @@
+import WarrenDiagnosis
+import WarrenManagementModel
+
+extension Source {
+    /// Reads all pages of the list. Returns nil if this broker does not have it.
+    func read(at endpoint: any Inspecting) async throws(EndpointError) -> Reading? {
+        let broker = try await endpoint.capabilities()
+        let rabbitMQ = broker.product == .rabbitMQ ? endpoint as? any Surveying : nil
+        switch self {
+        case .overview: return .overview(try await endpoint.overview())
+        // The monitor's model of the cluster has them.
+        case .nodes: return nil
+        case .vhosts: return .vhosts(try await endpoint.vhosts())
+        case .queues:
+            let census = try await (endpoint as? any QueueCounting)?.census(vhost: nil)
+            if let census { return .counts(CountedQueues(census).counts.entries) }
+            return .counts(try await endpoint.queueCounts())
+        case .settings: return .settings(try await endpoint.queueOutlines())
+        case .policies: return .policies(try await endpoint.allPolicies(vhost: nil))
+        case .exchanges: return .exchanges(try await endpoint.everyExchange(vhost: nil))
+        case .bindings: return .bindings(try await endpoint.bindings(.all(vhost: nil)))
+        case .connections: return .connections(try await endpoint.everyConnection(vhost: nil))
+        case .consumers: return .consumers(try await endpoint.consumers(vhost: nil))
+        case .channels: return .channels(try await endpoint.everyChannel(vhost: nil))
+        case .limits:
+            guard let settings = endpoint as? any Configuring else { return nil }
+            let vhosts = try await settings.settings([.vhostLimit], vhost: nil, name: nil).vhostLimits
+            // Only an administrator may read the limits of users.
+            guard broker.hasUserLimits, broker.user?.has(.administrator) != false else {
+                return .limits(vhosts: vhosts, users: [])
+            }
+            if let rabbitMQ { return .limits(vhosts: vhosts, users: try await rabbitMQ.userLimits()) }
+            return .limits(
+                vhosts: vhosts, users: try await settings.settings([.userLimit], vhost: nil, name: nil).userLimits)
+        case .shovels:
+            return try await Self.ofPlugin("shovel", at: endpoint) { plugin throws(EndpointError) in
+                .shovels(try await plugin.shovels())
+            }
+        case .federationLinks:
+            return try await Self.ofPlugin("federation-upstream", at: endpoint) { plugin throws(EndpointError) in
+                .federationLinks(try await plugin.federationLinks())
+            }
+        case .streamReaders: return try await rabbitMQ?.streamReaders().map(Reading.streamReaders)
+        case .streamPublishers: return try await rabbitMQ?.streamPublishers().map(Reading.streamPublishers)
+        }
+    }
+
+    /// A missing management plugin is a gap only if there are parameters for it.
+    private static func ofPlugin(
+        _ component: String, at endpoint: any Inspecting,
+        _ read: (any Forwarding) async throws(EndpointError) -> Reading
+    ) async throws(EndpointError) -> Reading? {
+        let broker = try await endpoint.capabilities()
+        guard broker.forwardsMessages, let plugin = endpoint as? any Forwarding else { return nil }
+        do throws(EndpointError) {
+            return try await read(plugin)
+        } catch .refused(let resource, let reason) {
+            guard broker.user?.has(.policymaker) != false,
+                try await (endpoint as? any Configuring)?.runtimeParameters(vhost: nil).contains(where: {
+                    $0.component == component
+                }) == true
+            else { return nil }
+            throw .refused(resource, reason: reason)
+        }
+    }
+}
+
+extension Request {
+    func read(at endpoint: any Inspecting) async throws(EndpointError) -> Reading {
+        guard try await endpoint.capabilities().product == .rabbitMQ, let rabbitMQ = endpoint as? any Surveying else {
+            guard case .queue(let id) = self else { return .unanswered(self) }
+            return .queue(try await endpoint.queue(vhost: id.vhost, name: id.name), past: nil)
+        }
+        switch self {
+        case .queue(let id):
+            let (queue, past) = try await rabbitMQ.queueWithPast(id)
+            return .queue(queue, past: past)
+        case .channelPast(let name): return .channelPast(name, try await rabbitMQ.past(ofChannel: name))
+        case .vhostPast(let name): return .vhostPast(name, try await rabbitMQ.past(ofVhost: name))
+        case .userConnections(let user): return .userConnections(user, try await rabbitMQ.connections(ofUser: user))
+        case .links(let name): return .links(connection: name, Link.all(in: try await endpoint.sessions(of: name)))
+        }
+    }
+}
+
+extension Source {
+    /// The reading of a broker that does not have this list.
+    var empty: Reading {
+        switch self {
+        case .limits: .limits(vhosts: [], users: [])
+        case .shovels: .shovels([])
+        case .federationLinks: .federationLinks([])
+        case .streamReaders: .streamReaders([])
+        case .streamPublishers: .streamPublishers([])
+        default: .failed(self, reason: "the broker does not provide this list")
+        }
+    }
+}

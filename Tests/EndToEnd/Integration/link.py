@@ -1,0 +1,74 @@
+"""What may lie between Warren and a management API: distance, overload, failures, and a proxy that rewrites paths."""
+import contextlib
+import http.client
+import http.server
+import threading
+import time
+
+
+class Link(http.server.ThreadingHTTPServer):
+    """A proxy on a free port. Each request waits `delay` seconds; on a `busy` link, one after the other.
+
+    `route` gets each path, and returns the path to forward, or a status to answer with, or None to give no answer.
+    """
+    request_queue_size = 128
+
+    def __init__(self, port, delay=0, busy=False, route=lambda path: path):
+        super().__init__(("127.0.0.1", 0), Handler)
+        self.broker_port = port
+        self.delay = delay
+        self.route = route
+        self.turn = threading.Lock() if busy else contextlib.nullcontext()
+        self.closing = threading.Event()
+        self.waiting = set()
+        self.most_at_once = 0
+        self.requests = []
+        self.url = f"http://127.0.0.1:{self.server_port}"
+
+    def __enter__(self):
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+        return self
+
+    def __exit__(self, *_):
+        self.closing.set()
+        self.shutdown()
+        self.server_close()
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+
+    def handle(self):
+        with contextlib.suppress(ConnectionError):  # Warren has ended.
+            super().handle()
+
+    def answer(self):
+        link = self.server
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        link.requests.append(f"{self.command} {self.path}")
+        link.waiting.add(self)
+        link.most_at_once = max(link.most_at_once, len(link.waiting))
+        with link.turn:
+            time.sleep(link.delay)
+        target = link.route(self.path)
+        if target is None:
+            link.closing.wait()
+            return
+        status, headers, content = self.forward(target, body) if isinstance(target, str) else (target, {}, b"")
+        link.waiting.discard(self)
+        self.send_response_only(status)
+        for name in ("Content-Type", "Content-Encoding"):
+            if name in headers:
+                self.send_header(name, headers[name])
+        self.send_header("Content-Length", len(content))
+        self.end_headers()
+        self.wfile.write(content)
+
+    def forward(self, path, body):
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.server.broker_port, timeout=90)) as broker:
+            broker.request(self.command, path, body, dict(self.headers))
+            reply = broker.getresponse()
+            return reply.status, reply.headers, reply.read()
+
+    do_GET = do_PUT = do_POST = do_DELETE = answer
