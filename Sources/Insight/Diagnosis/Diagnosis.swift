@@ -1,6 +1,10 @@
 /// Seconds on the clock of the caller, which counts from any fixed moment.
 package typealias Seconds = Double
 
+extension Seconds {
+    init(milliseconds: Int) { self = Double(milliseconds) / 1_000 }
+}
+
 /// Turns what was read from a broker into a log of problems. It has no clock and no sockets: the same readings at the same
 /// times give the same log.
 ///

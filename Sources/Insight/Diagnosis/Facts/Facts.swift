@@ -3,27 +3,47 @@ import WarrenTopology
 
 /// What the rules see: the observations at one moment, and what follows from them. Each conclusion is drawn at most once.
 final class Facts {
+    /// The figures of one answer are up to this many intervals of the statistics apart. RabbitMQ's are 3 to 10 s old.
+    private static let lagIntervals = 2.0
+    /// The same for a broker whose figures are current.
+    private static let minLag: Seconds = 1
+    /// A counter has stopped once so many events that its rate promises have not come.
+    private static let eventsUntilStopped = 3.0
+
     let observed: Observations
     /// See ``Diagnosis/init(patience:wallClock:)``.
     let patience: Seconds
+    let periods: Periods
     let now: Seconds
     let wallClock: Seconds
     private let open: [Problem.Key: Problem]
     private var known: [QueueID: QueueFacts] = [:]
 
     init(_ observed: Observations, open: [Problem], patience: Seconds, now: Seconds, wallClock: Seconds) {
-        (self.observed, self.patience, self.now, self.wallClock) = (observed, patience, now, wallClock)
+        self.observed = observed
+        self.patience = patience
+        self.periods = Periods(patience: patience)
+        self.now = now
+        self.wallClock = wallClock
         self.open = Dictionary(open.map { ($0.key, $0) }) { $1 }
     }
 
-    /// How far apart in time the figures of one answer may be. RabbitMQ's are 3 to 10 s old.
-    var lag: Seconds { max(1, 2 * (observed.broker?.statisticsInterval ?? 0)) }
+    /// How far apart in time the figures of one answer may be.
+    var lag: Seconds { max(Self.minLag, Self.lagIntervals * (observed.broker?.statisticsInterval ?? 0)) }
+
+    /// The shortest time over which two figures of different moments can be compared: one lag at each end.
+    var comparableTime: Seconds { 2 * lag }
+
+    /// A time that is given for the default patience, at the patience in use.
+    func scaled(_ time: Seconds) -> Seconds { time * patience / Diagnosis.defaultPatience }
+
+    /// For how long a connection has been open; nil if the broker does not say.
+    func age(of connection: ConnectionInfo) -> Seconds? {
+        connection.connectedAt.map { wallClock + now - Seconds(milliseconds: $0) }
+    }
 
     /// Whether the broker counts publishes and deliveries at all.
     var hasCounters: Bool { observed.overview?.statisticsDisabled != true && observed.overview?.ratesMode != "none" }
-
-    /// The lengths of time over which a rule looks for a trend, the shortest first.
-    var windows: [Seconds] { [0.5, 1, 2, 4, 9].map { $0 * patience } }
 
     /// The problem that a rule has found before. A rule may demand less to keep it open, so that it does not flap.
     func problem(_ kind: Problem.Kind, of subject: BrokerObject) -> Problem? {
@@ -113,7 +133,7 @@ final class Facts {
         let channels = observed.channels.values
         let consuming = Set(channels.filter { $0.info.consumerCount ?? 0 > 0 }.map(\.info.connectionName))
         let replying = channels.filter {
-            consuming.contains($0.info.connectionName) && $0.history.map(\.dropped).change(over: windows[4]) > 0
+            consuming.contains($0.info.connectionName) && $0.history.map(\.dropped).change(over: periods.history) > 0
         }
         return Set(replying.compactMap(\.info.vhost?.exact)).filter { vhost in
             let counts = observed.exchanges[ObjectID(vhost: vhost.wrappedValue, name: "")]?.history.last
@@ -149,14 +169,16 @@ final class Facts {
     /// The rate at which a counter has been rising, if it still does and has risen by more than `slack` of that time.
     func steadyRate(of counter: Timeline<Int>, slack: (Seconds) -> Int = { _ in 0 }) -> (rate: Double, window: Seconds)?
     {
-        // A diagnosis that has just begun has less than the shortest window.
-        let short = counter.span >= lag && counter.span < windows[0] ? [counter.span] : []
-        for window in short + windows where counter.rises(over: window) && counter.change(over: window) > slack(window)
-        {
-            // A loss that has ended is still in the long windows, where the jitter of the figures may pass for a rise.
-            guard window < windows[2] || counter.change(over: window / 2) > slack(window / 2) / 2 else { continue }
-            let recent = max(windows[0], 3 / counter.rate(over: window))
-            return counter.change(over: recent) > 0 ? (counter.rate(over: window), window) : nil
+        // A diagnosis that has just begun has less than the shortest period.
+        let short = counter.span >= lag && counter.span < periods.recent ? [counter.span] : []
+        for window in short + periods.all {
+            guard counter.rises(over: window), counter.change(over: window) > slack(window) else { continue }
+            // A loss that has ended is still in the long periods, where the jitter of the figures may pass for a rise.
+            let half = window / 2
+            guard window < periods.trend || counter.change(over: half) > slack(half) / 2 else { continue }
+            let rate = counter.rate(over: window)
+            let hasStopped = counter.change(over: max(periods.recent, Self.eventsUntilStopped / rate)) <= 0
+            return hasStopped ? nil : (rate, window)
         }
         return nil
     }

@@ -16,6 +16,9 @@ extension Timeline<Sample> {
 }
 
 extension QueueFacts {
+    /// The answer to an MQTT ping has two bytes, and every message has more than this many.
+    private static let minMQTTMessageSize = 8
+
     /// A consumer that has held messages for a while.
     struct Stall {
         let consumer: Consumer
@@ -51,8 +54,7 @@ extension QueueFacts {
             guard let client = consumer.client, let sent = facts.observed.connections[client.connection]?.sent,
                 sent.last != nil
             else { return nil }
-            // The answer to a ping has two bytes, and every message has more than eight.
-            return (client, latest.unacked, quietTime(of: sent.map { $0 / 8 }, or: levels))
+            return (client, latest.unacked, quietTime(of: sent.map { $0 / Self.minMQTTMessageSize }, or: levels))
         }
         return links + devices
     }

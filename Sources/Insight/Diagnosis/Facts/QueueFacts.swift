@@ -28,6 +28,16 @@ final class QueueFacts {
 
     /// Dead letters are followed to at most this many queues.
     private static let maxTargets = 16
+    /// A person's look at a queue ends with one empty `basic.get`. More series of them than this come from a program.
+    private static let maxManualPolls = 2
+    /// Two queues get the same messages if their publish rates have at least this ratio. The rates are of different moments.
+    private static let sameTrafficShare = 0.6
+    /// So many messages can be missing between two counters because each is rounded to its own sample.
+    private static let roundingSlack = 2
+    /// Of this many deliveries one may be requeued without a count, and a few always may, as when a consumer restarts.
+    private static let discardNoise = (deliveries: 200, always: 3)
+    /// A queue is full at these shares of its limits, because a consumer may just have taken some messages.
+    private static let fullShare = (ofMessages: 0.95, ofBytes: 0.9)
 
     let id: QueueID
     let record: QueueRecord
@@ -87,7 +97,7 @@ final class QueueFacts {
                 return facts.observed.shovels.values.contains { $0.mayConsume(id) } ? .infinity : 0
             }
             guard let connection = facts.observed.connections[client.connection] else { return 0 }
-            return connection.info.connectedAt.map { facts.wallClock + facts.now - Seconds($0) / 1_000 } ?? .infinity
+            return facts.age(of: connection.info) ?? .infinity
         }.max() ?? 0
     }
 
@@ -134,7 +144,7 @@ final class QueueFacts {
 
     /// Whether more than a person takes its messages, so that a word in its name is only a word.
     private var isReadByApplication: Bool {
-        failingSources.isEmpty && (record.hadApplication || history.map(\.emptyPolls).rows.count > 2)
+        failingSources.isEmpty && (record.hadApplication || history.map(\.emptyPolls).rows.count > Self.maxManualPolls)
     }
 
     private lazy var isDelay: Bool = {
@@ -167,12 +177,12 @@ final class QueueFacts {
         ).compactMap(facts.queue)
         guard !siblings.isEmpty else { return false }
         // A sibling without a history has not been read, and may get them all.
-        let span = min(history.span, siblings.map(\.history.span).min() ?? 0, 2 * facts.patience)
+        let span = min(history.span, siblings.map(\.history.span).min() ?? 0, facts.periods.trend)
         // An import into this queue alone spoils the longer windows, and a pause the shorter ones.
-        return span < 3 * facts.lag
+        return span < facts.lag + facts.comparableTime
             || [span, span / 2, span / 8].contains { window in
                 let shared = siblings.reduce(0) { $0 + $1.published.rate(over: window) }
-                return (shared > 0 || window == span) && shared >= 0.6 * published.rate(over: window)
+                return (shared > 0 || window == span) && shared >= Self.sameTrafficShare * published.rate(over: window)
             }
     }
 
@@ -237,7 +247,7 @@ final class QueueFacts {
     func unreadSlack(over window: Seconds) -> Int {
         let traffic = history.map { $0.published + $0.delivered }
         return traffic.change(over: facts.lag) + (traffic.value(ago: window - facts.lag) ?? 0)
-            - (traffic.value(ago: window) ?? 0) + 2
+            - (traffic.value(ago: window) ?? 0) + Self.roundingSlack
     }
 
     /// The messages per second that are proven to leave the queue without being delivered; nil if none are.
@@ -250,8 +260,10 @@ final class QueueFacts {
     lazy var discardRate: Double? = {
         // Deliveries and acks are counted together. Only the unacknowledged messages are of another moment.
         let found = facts.steadyRate(of: history.map(\.discarded)) { window in
-            2 * (history.values(from: window).map { $0.unacked + $0.keptBack }.max() ?? 0) + delivered.change(
-                over: window) / 200 + 3
+            let mostHeld = history.values(from: window).map { $0.unacked + $0.keptBack }.max() ?? 0
+            let noise = delivered.change(over: window) / Self.discardNoise.deliveries + Self.discardNoise.always
+            // Once for each end of the period.
+            return 2 * mostHeld + noise
         }
         guard let found, found.window <= countedFor else { return nil }
         // A quorum queue may put returned messages at its end. Then they are still there.
@@ -262,13 +274,15 @@ final class QueueFacts {
 
     /// The limit that it has reached, or nearly: a consumer may just have taken some messages.
     lazy var reachedLimit: QueueLimit? = {
-        if let most = rules.maxLength, Double(latest.ready + latest.keptBack) >= (0.95 * Double(most)).rounded(.down) {
+        let length = Double(latest.ready + latest.keptBack)
+        if let most = rules.maxLength, length >= (Self.fullShare.ofMessages * Double(most)).rounded(.down) {
             return .messages(most)
         }
         guard let most = rules.maxBytes, let bytes = record.info?.messageBytesReady, latest.ready > 0 else {
             return nil
         }
-        return Double(bytes) * (1 + 1 / Double(latest.ready)) >= 0.9 * Double(most) ? .bytes(most) : nil
+        let bytesWithNextMessage = Double(bytes) * (1 + 1 / Double(latest.ready))
+        return bytesWithNextMessage >= Self.fullShare.ofBytes * Double(most) ? .bytes(most) : nil
     }()
 
     /// When it will reach its limit if it goes on growing as it has; nil if it will not.

@@ -122,7 +122,7 @@ package enum Gap: Hashable, Sendable, Codable {
         if !unknown.isEmpty { gaps.append(.nodesUnknown(unknown)) }
         if observed.nodes.contains(where: { $0.isWaiting == true }) { gaps.append(.linksUnknown) }
         if !observed.overdue.isEmpty { gaps.append(.overdue(observed.overdue)) }
-        if let failure = observed.detailFailure, facts.now - failure.at < facts.windows[3] {
+        if let failure = observed.detailFailure, facts.now - failure.at < facts.periods.long {
             gaps.append(.detailsFailed(reason: failure.reason))
         }
         if Source.allCases.contains(where: observed.isAwaited) {
@@ -142,7 +142,8 @@ package enum Gap: Hashable, Sendable, Codable {
             gaps.append(.clientsUnread)
         }
         let young = facts.queues.filter { queue in
-            queue.role == .work && queue.history.span < 3 * facts.patience && !facts.troubled.contains(queue.object)
+            queue.role == .work && queue.history.span < facts.scaled(SlowConsumers.minBacklogTime)
+                && !facts.troubled.contains(queue.object)
                 && (queue.record.hasPast || observed.broker?.isRabbitMQ != true)
                 && queue.history.rows.allSatisfy { $0.value.total > 0 }
         }

@@ -13,6 +13,8 @@ package struct Mutes: Hashable, Sendable, Codable {
 
     /// A problem has become worse if its size has grown by this factor.
     private static let worsening = 3.0
+    /// A problem without a size counts as this large, so that it has not become worse at once.
+    private static let minSize = 0.1
 
     /// At most one for each key. Some may have run out.
     package private(set) var all: [Mute] = []
@@ -39,7 +41,7 @@ package struct Mutes: Hashable, Sendable, Codable {
     package func mute(of problem: Problem, at now: Seconds) -> Mute? {
         all.first {
             $0.key == problem.key && $0.until ?? .infinity > now && problem.severity <= $0.severity
-                && problem.cause.size < max($0.size, 0.1) * Self.worsening
+                && problem.cause.size < max($0.size, Self.minSize) * Self.worsening
         }
     }
 }

@@ -4,6 +4,8 @@ package import WarrenManagementModel
 /// The problems of a broker, and what could not be checked. This is the only place where a problem begins and ends.
 package struct ProblemLog: Sendable, Codable {
     private static let maxEnded = 200
+    /// A problem ends once it has been absent for this long, so that one odd sample does not end it.
+    private static let clearingTime: Seconds = 15
 
     /// The problems that last, in the order of their kinds.
     package private(set) var open: [Problem] = []
@@ -65,7 +67,7 @@ package struct ProblemLog: Sendable, Codable {
         for index in open.indices where open[index].lacksFreshData(facts.observed) { open[index].freshness = .stale }
         let order = Dictionary(uniqueKeysWithValues: zip(Problem.Kind.allCases, 0...))
         open.sort { (order[$0.kind] ?? 0, $0.subject.id) < (order[$1.kind] ?? 0, $1.subject.id) }
-        link(slack: facts.patience / 2)
+        link(slack: facts.periods.recent)
         let old = (notChecked, roles, uncounted, uncountedProtocols, hasLooked)
         notChecked = Gap.all(facts)
         roles = Dictionary(
@@ -93,7 +95,7 @@ package struct ProblemLog: Sendable, Codable {
         if problem.subject.type == .queue, observed.queues[problem.subject.id] == nil { return true }
         if problem.severity == .info { return true }
         // The state of a queue is reported, not inferred.
-        let quiet = problem.kind == .queueDown ? 0 : facts.patience / 4
+        let quiet = problem.kind == .queueDown ? 0 : facts.scaled(Self.clearingTime)
         return problem.kind.rule.needs.allSatisfy { observed.readAt[$0] ?? 0 > problem.seenAt }
             && facts.now > problem.seenAt + quiet
     }

@@ -12,13 +12,26 @@ package enum Request: Hashable, Sendable, Codable {
 
     /// A queue that is worth reading by itself.
     struct Suspect {
+        /// The order in which queues are read.
+        enum Rank: Comparable {
+            /// Consumers hold messages, and may be stuck.
+            case holding
+            /// It has a problem, or it has messages and the list has all queues.
+            case troubled
+            /// Its counts are suspicious, but less so than those above.
+            case doubtful
+            /// It has been read before, or only its counters are suspicious.
+            case changed
+            /// It holds nothing, and may only have lost its publisher.
+            case idle
+        }
+
         let id: QueueID
-        /// The lowest is read first.
-        let rank: Int
+        let rank: Rank
         let isFirst: Bool
 
         /// Whether a verdict must wait for it.
-        var isUrgent: Bool { rank < Request.idleRank }
+        var isUrgent: Bool { rank < .idle }
     }
 
     /// A request about a client, which may be repeated.
@@ -45,12 +58,15 @@ package enum Request: Hashable, Sendable, Codable {
     private static let decisiveLooks = 6
     /// Of the clients that have been judged already, at most this many are asked about again at a time.
     private static let maxFollowedClients = 50
-    /// The rank of a queue that holds nothing, and only may have lost its publisher.
-    private static let idleRank = 4
+    /// Of very many queues, one with a problem is read again after this time, and any other after the patience.
+    private static let rereadPause: Seconds = 15
+    /// Consumers that have acknowledged a message within this time are working.
+    private static let workingTime: Seconds = 20
 
     static func all(_ facts: Facts) -> [Request] {
         let suspects = facts.suspects.sorted { ($0.rank, $0.id) < ($1.rank, $1.id) }
-        let (first, later) = (suspects.prefix { $0.rank < 2 }, suspects.drop { $0.rank < 2 })
+        let first = suspects.prefix { $0.rank < .doubtful }
+        let later = suspects.dropFirst(first.count)
         let due = facts.clientQuestions.filter { $0.dueAt <= facts.now }.sorted { $0.dueAt < $1.dueAt }
         let clients = due.filter(\.isUrgent) + due.filter { !$0.isUrgent }.prefix(maxFollowedClients)
         return first.map { .queue($0.id) } + clients.map(\.request) + later.map { .queue($0.id) }
@@ -74,30 +90,31 @@ package enum Request: Hashable, Sendable, Codable {
     }
 
     /// Where every queue is in the list, its past is needed once, and only if it is from before the first reading.
-    private static func rank(_ record: QueueRecord, _ facts: Facts) -> Int? {
-        guard !record.hasPast, record.history.span < facts.windows[4], let latest = record.latest,
+    private static func rank(_ record: QueueRecord, _ facts: Facts) -> Suspect.Rank? {
+        guard !record.hasPast, record.history.span < facts.periods.history, let latest = record.latest,
             record.firstSeen < (facts.observed.startedAt ?? 0) + facts.patience
                 || record.history.start > record.firstSeen + facts.patience
         else { return nil }
-        if latest.total > 0 { return latest.unacked > 0 ? 0 : 1 }
-        if latest.discarded > 0 || latest.unread > 0 || latest.redelivered > 0 { return 3 }
+        if latest.total > 0 { return latest.unacked > 0 ? .holding : .troubled }
+        if latest.discarded > 0 || latest.unread > 0 || latest.redelivered > 0 { return .changed }
         return latest.published > 0 && record.info?.messageStats?.publish?.rate == 0 && !record.isExclusive
-            ? idleRank : nil
+            ? .idle : nil
     }
 
     /// Of very many queues, one is read when its counts look wrong, and again when they change.
-    private static func rank(screened id: QueueID, _ record: QueueRecord, _ facts: Facts) -> Int? {
+    private static func rank(screened id: QueueID, _ record: QueueRecord, _ facts: Facts) -> Suspect.Rank? {
         guard let screening = record.screening, let latest = record.latest, !facts.leaked.contains(.queue(id)) else {
             return nil
         }
         let (entry, isTroubled) = (screening.entry, facts.troubled.contains(.queue(id)) || record.isListedAsDown)
         let lost = entry.delivered.asCount - entry.settled.asCount - latest.unacked
         let hasStopped =
-            screening.settledAt.map { (facts.patience...2 * facts.patience).contains(facts.now - $0) } == true
+            screening.settledAt.map { (facts.patience...facts.periods.trend).contains(facts.now - $0) } == true
         guard latest.total > 0 || lost > 0 || isTroubled || hasStopped else { return nil }
         if let askedAt = record.askedAt {
             // Without samples of the broker, only frequent readings make a history.
-            let pause = facts.patience * (isTroubled || facts.observed.broker?.isRabbitMQ != true ? 0.25 : 1)
+            let isReadOften = isTroubled || facts.observed.broker?.isRabbitMQ != true
+            let pause = isReadOften ? facts.scaled(rereadPause) : facts.patience
             let isNew = screening.changedAt > askedAt || record.mayChangeUnseen || isTroubled || hasStopped
             guard isNew, facts.now - askedAt >= pause else { return nil }
         }
@@ -108,10 +125,11 @@ package enum Request: Hashable, Sendable, Codable {
         {
             return nil
         }
-        let isSettling = screening.settledAt.map { facts.now - $0 < facts.patience / 3 } == true
-        if latest.unacked > 0, !isSettling { return record.askedAt == nil ? 0 : 2 }
-        if isTroubled { return 1 }
-        return latest.ready > 0 ? record.askedAt == nil ? 2 : 3 : latest.total > 0 && lost <= 0 ? nil : idleRank
+        let isSettling = screening.settledAt.map { facts.now - $0 < facts.scaled(workingTime) } == true
+        if latest.unacked > 0, !isSettling { return record.askedAt == nil ? .holding : .doubtful }
+        if isTroubled { return .troubled }
+        if latest.ready > 0 { return record.askedAt == nil ? .doubtful : .changed }
+        return latest.total > 0 && lost <= 0 ? nil : .idle
     }
 
     /// One exclusive queue of each family that leaks: only the queue by itself names its connection.
@@ -119,7 +137,7 @@ package enum Request: Hashable, Sendable, Codable {
         facts.troubled.filter { $0.type == .queue }.compactMap { object in
             let record = facts.observed.queues[object.id]
             return record?.isExclusive == true && record?.askedAt == nil
-                ? Suspect(id: object.id, rank: idleRank, isFirst: true) : nil
+                ? Suspect(id: object.id, rank: .idle, isFirst: true) : nil
         }.min { $0.id < $1.id }.map { [$0] } ?? []
     }
 
@@ -131,7 +149,7 @@ package enum Request: Hashable, Sendable, Codable {
                 history.span == 0
                 ? history.last?.unacked ?? 0 > 0 && channel.info.messageStats?.ack?.rate ?? 0 == 0
                 : history.stalledFor >= max(history.span, facts.lag / 3)
-            return !channel.hasPast && history.span < facts.windows[3] && looksStalled
+            return !channel.hasPast && history.span < facts.periods.long && looksStalled
         }.map(\.info.name).sorted().map(Request.channelPast)
     }
 
@@ -146,7 +164,7 @@ package enum Request: Hashable, Sendable, Codable {
         let observed = facts.observed
         guard
             observed.overview?.connectionsCreated?.rate ?? 0 > 0
-                || observed.connectionsCreated.change(over: facts.patience / 2) > 1
+                || observed.connectionsCreated.change(over: facts.periods.recent) > 1
         else { return [] }
         let users = Set(observed.connections.values.compactMap(\.info.user?.exact)).union(observed.turnover.keys)
         return users.sorted().map { user in
@@ -156,7 +174,7 @@ package enum Request: Hashable, Sendable, Codable {
                 turnover.hasNewcomer || facts.now - (turnover.visits.last?.seenAt ?? -.infinity) < facts.patience
             let isAccused = facts.isOpen(.connectionChurn, BrokerObject(.user, user.wrappedValue))
             let isUndecided = !isAccused && turnover.looks.count < (isActive ? decisiveLooks : minLooks)
-            let pause = isActive || isUndecided ? lookSpacing : facts.patience / 2
+            let pause = isActive || isUndecided ? lookSpacing : facts.periods.recent
             return ClientQuestion(request: request, isUrgent: isUndecided, dueAt: turnover.lookedAt + pause)
         }
     }

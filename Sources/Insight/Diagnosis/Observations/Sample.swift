@@ -78,6 +78,9 @@ extension Timeline<Sample> {
     /// An answer may come from a cache that is this much older than the one before.
     private static let cacheAge: Seconds = 30
 
+    /// A listed figure is up to this many steps older than the broker's newest sample.
+    private static let maxListedAge = 1.5
+
     /// Adds a sample. Counters that begin anew, as after a restart, begin a new timeline.
     mutating func record(_ sample: Sample, at now: Seconds) {
         var sample = sample
@@ -96,7 +99,7 @@ extension Timeline<Sample> {
         let (seen, step) = (rows, Seconds(KeptCounters.step))
         let count = Swift.min(past.figures.values.map(\.count).max() ?? 0, KeptCounters.span / KeptCounters.step + 1)
         // An earlier answer may have figures that are one step old. A newer sample before it would look like a fall.
-        let cutoff = seen.first.map { $0.time < now ? $0.time - 1.5 * step : now } ?? now
+        let cutoff = seen.first.map { $0.time < now ? $0.time - Self.maxListedAge * step : now } ?? now
         self = Timeline()
         for index in (0..<count).reversed() {
             // The newest sample is between 0 and one step old.

@@ -12,6 +12,8 @@ struct Timeline<Value: Equatable & Sendable>: Sendable {
     static var maxGap: Seconds { 120 }
     private static var maxRows: Int { 100 }
     private static var maxAge: Seconds { 3_600 }
+    /// When rows are thinned out, the gap between two of them may be this share of their age.
+    private static var resolution: Double { 1.0 / 16 }
 
     /// Oldest first.
     private(set) var rows: [Row] = []
@@ -30,7 +32,9 @@ struct Timeline<Value: Equatable & Sendable>: Sendable {
         // The older a row, the wider the gap that it may leave.
         var previous = -Seconds.infinity
         rows = rows.filter { row in
-            guard now - row.until < Self.maxAge, row.until - previous >= (now - row.until) / 16 else { return false }
+            guard now - row.until < Self.maxAge, row.until - previous >= (now - row.until) * Self.resolution else {
+                return false
+            }
             previous = row.until
             return true
         }
@@ -80,6 +84,11 @@ struct Timeline<Value: Equatable & Sendable>: Sendable {
 }
 
 extension Timeline<Int> {
+    /// A level grows throughout a period if each third of it has more than one part in so many of the growth.
+    private static let growthParts = 10
+    /// Events come at irregular times. A pause of up to so many of their average distances does not end a series.
+    private static let maxEventsMissed = 4.0
+
     /// How much the value has changed in the last seconds, or since the start.
     func change(over window: Seconds) -> Int { (last ?? 0) - (value(ago: window) ?? 0) }
 
@@ -102,7 +111,8 @@ extension Timeline<Int> {
     /// By how much a level has grown over the last seconds; nil unless it has grown throughout and has not come down again.
     /// A burst that is worked off does not count.
     func growth(over window: Seconds) -> Int? {
-        guard let parts = thirds(over: window), parts.allSatisfy({ $0 * 10 > change(over: window) && $0 > 0 }),
+        guard let parts = thirds(over: window),
+            parts.allSatisfy({ $0 * Self.growthParts > change(over: window) && $0 > 0 }),
             let early = values(from: window, to: window * 2 / 3).max(), let late = values(from: window / 3).min(),
             late > early
         else { return nil }
@@ -112,6 +122,12 @@ extension Timeline<Int> {
     /// For how long it has been rising without a pause longer than `gap`.
     func risingFor(gap: Seconds) -> Seconds {
         end - (rows.dropLast().last { $0.until - $0.time > gap }?.until ?? start)
+    }
+
+    /// For how long a counter has been rising at a rate per second, without a pause that is long for that rate and longer than
+    /// `minGap`.
+    func risingFor(atRate rate: Double, minGap: Seconds) -> Seconds {
+        risingFor(gap: Swift.max(minGap, Self.maxEventsMissed / rate))
     }
 
     /// For how long it has not fallen.

@@ -7,6 +7,7 @@ struct ChannelLeak: Rule {
     static let needs = [Source.connections]
     static let explains: Set<Problem.Kind> = [.limitReached]
 
+    /// Pools of channels are usually smaller than this.
     private static let minChannels = 50
 
     let client: Client
@@ -19,8 +20,8 @@ struct ChannelLeak: Rule {
             let counts = connection.channels
             guard let count = counts.last, count >= minChannels else { return nil }
             let client = Client(connection.info)
-            let lasts = facts.isOpen(kind, client.object) && counts.change(over: facts.windows[2]) >= 0
-            guard let rate = facts.leakRate(of: counts) ?? (lasts ? counts.rate(over: facts.windows[2]) : nil) else {
+            let lasts = facts.isOpen(kind, client.object) && counts.change(over: facts.periods.trend) >= 0
+            guard let rate = facts.leakRate(of: counts) ?? (lasts ? counts.rate(over: facts.periods.trend) : nil) else {
                 return nil
             }
             // A service that starts a consumer for each of many tenants is no leak.
@@ -61,13 +62,16 @@ struct ChannelLeak: Rule {
 }
 
 extension Facts {
+    /// A count that has grown by less has not risen in each third of a period.
+    private static let minLeaked = 3
+
     /// The rate at which a count rises and never falls; nil if it does not. A pool that fills at a start stops within a minute,
     /// so a count that was watched for less must be far older than that.
     func leakRate(of counts: Timeline<Int>) -> Double? {
-        let short = counts.span >= lag && counts.span < windows[1] ? [counts.span] : []
-        return (short + windows[1...]).lazy.compactMap { window in
-            guard let growth = counts.growth(over: window), growth >= 3, counts.unchangedFor < window / 3,
-                window >= self.windows[2] || Double(counts.last ?? 0) * window >= Double(growth) * self.windows[2]
+        let short = counts.span >= lag && counts.span < patience ? [counts.span] : []
+        return (short + periods.all.dropFirst()).lazy.compactMap { window in
+            guard let growth = counts.growth(over: window), growth >= Self.minLeaked, counts.unchangedFor < window / 3,
+                window >= self.periods.trend || Double(counts.last ?? 0) * window >= Double(growth) * self.periods.trend
             else { return nil }
             return counts.rate(over: window)
         }.first

@@ -10,6 +10,10 @@ struct ClientIDClash: Rule {
 
     /// A device on a poor network reconnects too, but not so many times in a row.
     private static let minConnections = 4
+    /// The time in which those connections are counted.
+    private static let period: Seconds = 180
+    /// So many of them must have followed the one before within half a minute.
+    private static let minQuickConnections = 2
 
     let clientIDs: [String]
 
@@ -18,13 +22,12 @@ struct ClientIDClash: Rule {
             let isOpen =
                 facts.problem(kind, of: BrokerObject(.user, info.user ?? ""))?.objects.contains(Client(info).object)
                 == true
-            guard facts.now - connectedAt.end + connectedAt.unchangedFor < facts.windows[isOpen ? 2 : 1] else {
-                return false
-            }
+            let sinceLastConnection = facts.now - connectedAt.end + connectedAt.unchangedFor
+            guard sinceLastConnection < (isOpen ? facts.periods.trend : facts.patience) else { return false }
             // The looks miss many connections, but some of those that they find follow each other closely.
-            let times = connectedAt.values(from: 3 * facts.patience)
-            let quick = zip(times, times.dropFirst()).count { Seconds($1) - Seconds($0) <= facts.windows[0] * 1_000 }
-            return isOpen || times.count >= minConnections && quick >= 2
+            let times = connectedAt.values(from: facts.scaled(period)).map(Seconds.init(milliseconds:))
+            let quick = zip(times, times.dropFirst()).count { $1 - $0 <= facts.periods.recent }
+            return isOpen || times.count >= minConnections && quick >= minQuickConnections
         }
         return Dictionary(grouping: clashing) { [$0.info.vhost, $0.info.user] }.values.map { devices in
             let clients = devices.map { Client($0.info) }.sorted { $0.name < $1.name }

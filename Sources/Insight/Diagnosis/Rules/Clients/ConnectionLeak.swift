@@ -8,6 +8,7 @@ struct ConnectionLeak: Rule {
     static let needs = [Source.connections]
     static let explains: Set<Problem.Kind> = [.limitReached, .queueLeak]
 
+    /// Pools of connections are usually smaller than this.
     private static let minConnections = 20
 
     let user: String?
@@ -30,7 +31,7 @@ struct ConnectionLeak: Rule {
         }
         return groups.values.filter { $0.count >= minConnections && facts.has(.channels) }.compactMap { group in
             let listedAt = facts.wallClock + (facts.observed.readAt[.connections] ?? 0)
-            let ages = group.compactMap { $0.connectedAt.map { listedAt - Double($0) / 1_000 } }.sorted()
+            let ages = group.compactMap { $0.connectedAt.map { listedAt - Seconds(milliseconds: $0) } }.sorted()
             guard let newest = group.max(by: { $0.connectedAt ?? 0 < $1.connectedAt ?? 0 }), let oldest = ages.last
             else { return nil }
             let names = Set(group.map(\.client.given))
@@ -38,12 +39,12 @@ struct ConnectionLeak: Rule {
             let subject = BrokerObject(
                 .connection, name ?? "\(newest.user ?? "")@\(newest.peerHost ?? "")", in: newest.vhost ?? "")
             // Some were opened in each third of a window. A pool is opened at once.
-            let window = facts.windows[2...].first { window in
+            let window = facts.periods.forTrends.first { window in
                 (0..<3).allSatisfy { third in ages.contains { Int(max(0, $0 - ages[0]) * 3 / window) == third } }
                     && ages[0] < window / 3 + facts.lag && oldest >= window
             }
             guard window != nil || facts.isOpen(kind, subject) else { return nil }
-            let span = window ?? facts.windows[2]
+            let span = window ?? facts.periods.trend
             let owners = newest.user.map { [BrokerObject(.user, $0)] } ?? []
             let vhost = [BrokerObject(.vhost, newest.vhost ?? "")].filter { facts.isOpen(.limitReached, $0) }
             return Self(

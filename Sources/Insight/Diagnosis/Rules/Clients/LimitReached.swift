@@ -7,6 +7,9 @@ struct LimitReached: Rule {
     static let needs: [Source] = [.limits, .connections]
     static let explains: Set<Problem.Kind> = [.connectionChurn]
 
+    /// A client that asks for a lower limit has asked for just the few channels that it needs.
+    private static let minChannelLimit = 10
+
     /// "max-connections", "max-queues", "max-channels" or "channel_max".
     let name: String
     let limit: Int
@@ -26,8 +29,9 @@ struct LimitReached: Rule {
         let users = observed.limits.users.filter { $0.value > 0 && used($0, of: \.user) >= $0.value }.map {
             ($0, BrokerObject(.user, $0.owner))
         }
-        // Some clients ask for just the few channels that they need.
-        let full = connections.filter { $0.channelMax ?? 0 >= 10 && $0.channels ?? 0 >= $0.channelMax ?? 0 }.map {
+        let full = connections.filter {
+            $0.channelMax ?? 0 >= minChannelLimit && $0.channels ?? 0 >= $0.channelMax ?? 0
+        }.map {
             (LimitInfo(owner: $0.name, name: "channel_max", value: $0.channelMax ?? 0), Client($0).object)
         }
         return (vhosts + users + full).map { Self(name: $0.name, limit: $0.value).finding(.warning, $1, lasted: 0) }

@@ -6,7 +6,10 @@ struct QueueLeak: Rule {
     static let kind = Problem.Kind.queueLeak
     static let explains: Set<Problem.Kind> = [.noConsumer, .limitReached, .queueFull, .messagesExpire]
 
+    /// Fewer queues of one pattern may be shards or workers.
     private static let minQueues = 20
+    /// A connection that consumes so many queues with random names has forgotten most of them.
+    private static let queuesPerOwner = 10
     /// So many abandoned queues with random names are a leak even if no more are coming.
     private static let minAbandoned = 50
 
@@ -44,11 +47,13 @@ struct QueueLeak: Rule {
             let abandoned = members.count {
                 !$0.hasConsumers && $0.record.rules != nil && $0.rules.expires == nil && $0.role == .work
             }
-
-            let isPiling =
-                (rate != nil || facts.isOpen(kind, subject))
-                && (abandoned * 2 >= count || owners.count * 10 <= consumed.count && isRandom)
-            guard isPiling || isRandom && abandoned >= minAbandoned else { return nil }
+            let isGrowing = rate != nil || facts.isOpen(kind, subject)
+            let isMostlyAbandoned = abandoned * 2 >= count
+            let hasFewOwners = isRandom && owners.count * queuesPerOwner <= consumed.count
+            let isUnused = isMostlyAbandoned || hasFewOwners
+            let isPiling = isGrowing && isUnused
+            let hasPiledUp = isRandom && abandoned >= minAbandoned
+            guard isPiling || hasPiledUp else { return nil }
             let vhost = BrokerObject(.vhost, family.vhost)
             return Self(
                 pattern: family.name, queues: count, perSecond: rate ?? 0, withConsumers: consumed.count, client: owner

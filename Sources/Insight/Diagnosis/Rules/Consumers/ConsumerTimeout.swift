@@ -9,6 +9,11 @@ struct ConsumerTimeout: Rule {
 
     /// The share of the timeout from which a delivery is close to it.
     private static let nearShare = 0.6
+    /// The shares of the timeout that a wait and a pause between two deliveries must have to be that timeout. The samples miss
+    /// a part of each.
+    private static let observedShare = (ofWait: 0.9, ofPause: 0.8)
+    /// After each timeout, so many samples may find the message ready.
+    private static let samplesBetweenDeliveries = 2
 
     let client: Client?
     let heldSeconds: Seconds
@@ -38,12 +43,17 @@ struct ConsumerTimeout: Rule {
         // After a timeout the same message is delivered again, so the count of deliveries no longer tells its age.
         let waited = min(queue.settled.unchangedFor, queue.total.duration { $0 > 0 })
         let redelivered = queue.history.map(\.redelivered)
-        hasTimedOut =
-            waited >= 0.9 * timeout && redelivered.change(over: waited) > 0
-            && redelivered.rows.contains { $0.until - $0.time >= 0.8 * timeout && $0.until > redelivered.end - waited }
-            && queue.history.values(from: waited).count { $0.unacked == 0 } <= 2 * Int(waited / timeout + 1)
+        let wasRedelivered = waited >= Self.observedShare.ofWait * timeout && redelivered.change(over: waited) > 0
+        let hadLongPause = redelivered.rows.contains {
+            $0.until - $0.time >= Self.observedShare.ofPause * timeout && $0.until > redelivered.end - waited
+        }
+        let unheldSamples = queue.history.values(from: waited).count { $0.unacked == 0 }
+        let wasAlwaysHeld = unheldSamples <= Self.samplesBetweenDeliveries * Int(waited / timeout + 1)
+        hasTimedOut = wasRedelivered && hadLongPause && wasAlwaysHeld
         guard hasTimedOut || stall?.seconds ?? 0 >= Self.nearShare * timeout else { return nil }
-        (client, heldSeconds, timeoutSeconds) = (consumer.client, hasTimedOut ? waited : stall?.seconds ?? 0, timeout)
+        client = consumer.client
+        heldSeconds = hasTimedOut ? waited : stall?.seconds ?? 0
+        timeoutSeconds = timeout
     }
 
     var clients: [Client] { client.map { [$0] } ?? [] }
@@ -79,6 +89,6 @@ extension QueueFacts {
     /// Nil if it has none, or if the broker does not say.
     func timeout(of consumer: Consumer) -> Seconds? {
         let milliseconds = consumer.info.consumerTimeout ?? rules["consumer-timeout"]?.integerValue
-        return milliseconds.flatMap { $0 > 0 ? Seconds($0) / 1_000 : nil }
+        return milliseconds.flatMap { $0 > 0 ? Seconds(milliseconds: $0) : nil }
     }
 }

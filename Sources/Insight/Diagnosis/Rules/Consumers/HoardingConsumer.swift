@@ -7,7 +7,10 @@ struct HoardingConsumer: Rule {
     static let needs: [Source] = [.queues, .channels]
     static let explains: Set<Problem.Kind> = [.unackedGrowth]
 
+    /// Fewer messages than this are an ordinary prefetch.
     private static let minHeld = 50
+    /// It must hold this many times as many messages as the others do on average.
+    private static let imbalance = 10
 
     let client: Client?
     let held: Int
@@ -27,10 +30,10 @@ struct HoardingConsumer: Rule {
             let (unacked, isOpen) = (queue.history.map(\.unacked), facts.isOpen(kind, queue.object))
             let lasted = unacked.duration { $0 >= minHeld }
             // A large prefetch has the same effect as none. What it finishes in two minutes is not worth an alarm.
-            guard held >= minHeld, held >= 10 * (queue.latest.unacked - held) / others, lasted >= facts.patience,
+            guard held >= minHeld, held >= imbalance * (queue.latest.unacked - held) / others, lasted >= facts.patience,
                 rate > 0,
                 isOpen
-                    || Double(held) / rate >= facts.windows[2]
+                    || Double(held) / rate >= facts.periods.trend
                         && channel.duration(while: { $0.unacked * 2 >= held }) >= min(channel.span, facts.patience)
             else { return nil }
             return Self(

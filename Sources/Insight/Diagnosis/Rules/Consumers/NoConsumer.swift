@@ -9,6 +9,11 @@ struct NoConsumer: Rule {
     static let kind = Problem.Kind.noConsumer
     static let explains: Set<Problem.Kind> = [.queueFull, .messagesExpire, .deadLettersArriving]
 
+    /// A deployment may leave a queue without consumers for this long.
+    private static let minTimeAlone: Seconds = 90
+    /// The same for a job that polls, until its second run has shown its rhythm. Five minutes are a common schedule.
+    private static let firstPollingPause: Seconds = 330
+
     let ready: Int
     let growthPerSecond: Double
     let secondsAlone: Seconds
@@ -33,15 +38,15 @@ struct NoConsumer: Rule {
             let sinceConsumer = queue.record.consumedAt.map { queue.history.end - $0 } ?? .infinity
             let alone = min(queue.ready.duration { $0 > 0 }, visits.unchangedFor, sinceConsumer, drained)
             let usual = visits.usualPause { $0 > 0 }
-            // The rhythm of a job that polls is known only after its second run.
-            let least = queue.latest.emptyPolls > 0 && queue.record.consumedAt == nil && usual == 0 ? 5.5 : 1.5
+            let hasPolledOnce = queue.latest.emptyPolls > 0 && queue.record.consumedAt == nil && usual == 0
+            let least = facts.scaled(hasPolledOnce ? firstPollingPause : minTimeAlone)
             let earlier = facts.problem(kind, of: queue.object)
             // A look at its messages delivers them, and brings no consumer back.
             let lasts = earlier != nil && queue.settled.change(over: facts.patience) == 0
-            guard lasts || alone >= max(least * facts.patience, 2.5 * usual) else { return nil }
+            guard lasts || alone >= max(least, Habit.pauseMargin * usual) else { return nil }
             let cause = Self(
                 ready: queue.latest.ready,
-                growthPerSecond: queue.ready.growth(over: min(alone, facts.windows[2])) == nil
+                growthPerSecond: queue.ready.growth(over: min(alone, facts.periods.trend)) == nil
                     ? 0 : max(0, queue.growth),
                 secondsAlone: max(alone, earlier.map { facts.now - $0.begin } ?? 0), wasConsumed: queue.wasConsumed,
                 mayBeDelayQueue: !queue.wasConsumed && queue.rules.deadLetterExchange != nil
@@ -50,7 +55,7 @@ struct NoConsumer: Rule {
                     && queue.deadLetterFate.isBroken ? queue.deadLetterFate : nil,
                 hasLimit: queue.rules.limitsLength || queue.rules.messageTTL != nil, forecast: queue.forecast)
             // Messages that were put aside once, in a queue that never had a consumer, are no alarm.
-            let isFed = queue.history.map { $0.published + $0.ready }.change(over: alone - facts.patience / 2) > 0
+            let isFed = queue.history.map { $0.published + $0.ready }.change(over: alone - facts.periods.recent) > 0
             let isAlarm = cause.wasConsumed || cause.mayBeDelayQueue || isFed || earlier?.severity == .warning
             return cause.finding(isAlarm ? .warning : .info, queue.object, lasted: alone, chart: (.ready, queue.ready))
         }

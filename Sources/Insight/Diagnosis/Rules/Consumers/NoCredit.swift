@@ -6,6 +6,9 @@ struct NoCredit: Rule {
     static let kind = Problem.Kind.noCredit
     static let explains = StuckConsumer.explains
 
+    /// A client may ask for messages only now and then, like one that polls.
+    private static let minQuietTime: Seconds = 90
+
     let clients: [Client]
     let ready: Int
     let seconds: Seconds
@@ -19,8 +22,9 @@ struct NoCredit: Rule {
             let waited = queue.ready.duration { $0 > 0 }
             let quiet = links.map { queue.quietTime(of: $0.history.map(\.deliveryCount), or: queue.total.notFallenFor) }
                 .reduce(waited, min)
-            // A client may ask for messages only now and then, like one that polls.
-            guard quiet >= max(1.5 * facts.patience, 2.5 * queue.usualUncountedPause) else { return nil }
+            guard quiet >= max(facts.scaled(minQuietTime), Habit.pauseMargin * queue.usualUncountedPause) else {
+                return nil
+            }
             return Self(
                 clients: links.map(\.client), ready: queue.latest.ready, seconds: quiet, forecast: queue.forecast
             )

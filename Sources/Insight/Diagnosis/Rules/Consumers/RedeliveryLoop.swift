@@ -9,6 +9,12 @@ struct RedeliveryLoop: Rule {
         .stuckConsumer, .noConsumer, .deadLettersLost, .connectionChurn,
     ])
 
+    /// A consumer may restart so many times in a period. Each time, the messages that it holds are delivered again.
+    private static let toleratedRestarts = 3
+    /// The redeliveries for each ack at which a loop is certain, at which it still lasts, and which are worth a note.
+    /// Messages that fail once and then succeed make fewer redeliveries than acks.
+    private static let redeliveriesPerAck = (certain: 1.5, lasting: 1.0, noted: 0.25)
+
     /// False if they may also be many messages that each fail once.
     let isCertain: Bool
     let redeliveriesPerSecond: Double
@@ -25,19 +31,19 @@ struct RedeliveryLoop: Rule {
         facts.queues.compactMap { queue in
             let redelivered = queue.history.map(\.redelivered)
             guard queue.latest.redelivered > 0, !queue.delaysRetries,
-                // Each held message is redelivered once after a restart of its consumer.
                 let (rate, window) = facts.steadyRate(
-                    of: redelivered, slack: { 3 * (queue.history.values(from: $0).map(\.unacked).max() ?? 0) + 3 }),
-                window >= facts.windows[0]
+                    of: redelivered,
+                    slack: { toleratedRestarts * ((queue.history.values(from: $0).map(\.unacked).max() ?? 0) + 1) }),
+                window >= facts.periods.recent
             else { return nil }
             let acks = queue.settled.rate(over: window)
-            // Messages that fail once and then succeed make fewer redeliveries than acks.
-            let isLoop = rate >= (facts.problem(kind, of: queue.object)?.severity == .warning ? 1 : 1.5) * acks
-            guard rate >= acks / 4 else { return nil }
+            let wasLoop = facts.problem(kind, of: queue.object)?.severity == .warning
+            let isLoop = rate >= (wasLoop ? redeliveriesPerAck.lasting : redeliveriesPerAck.certain) * acks
+            guard rate >= redeliveriesPerAck.noted * acks else { return nil }
             let clients = queue.consumers.compactMap(\.client)
             let cause = Self(
                 isCertain: isLoop, redeliveriesPerSecond: rate, acksPerSecond: acks, period: window,
-                isCrashing: queue.record.arrivals.change(over: facts.windows[2]) > clients.count,
+                isCrashing: queue.record.arrivals.change(over: facts.periods.trend) > clients.count,
                 forwarder: facts.connectedForwarders.first { $0.consumes(queue.id) },
                 clients: clients.count == 1 ? clients : [])
             let users = cause.isCrashing ? clients.compactMap { $0.user.map { BrokerObject(.user, $0) } } : []

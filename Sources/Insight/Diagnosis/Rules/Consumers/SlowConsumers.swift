@@ -6,6 +6,11 @@ struct SlowConsumers: Rule {
     static let kind = Problem.Kind.slowConsumers
     static let explains: Set<Problem.Kind> = [.queueFull, .messagesExpire]
 
+    /// A backlog must have grown for this long, because most bursts are over sooner.
+    static let minBacklogTime: Seconds = 180
+    /// If the queue will be full within this time, the patience is enough instead.
+    private static let nearOverflow: Seconds = 600
+    /// A backlog that grows by fewer messages is not worth an alarm.
     private static let minGrowth = 10
 
     let ready: Int
@@ -29,16 +34,16 @@ struct SlowConsumers: Rule {
             let (ready, forecast) = (queue.ready, queue.forecast)
             let backlogged = ready.duration { $0 > 0 }
             let earlier = ready.map { $0 > 0 }.rows.dropLast().filter(\.value).map { $0.until - $0.time }.max() ?? 0
-            // There is less time to wait if the limit is near.
-            let least = max(
-                (forecast?.seconds ?? .infinity < 10 * facts.patience ? 1 : 3) * facts.patience, 1.5 * earlier)
-            let window = [least, facts.windows[4]].first {
+            let isNearOverflow = forecast?.seconds ?? .infinity < facts.scaled(nearOverflow)
+            let wait = isNearOverflow ? facts.patience : facts.scaled(minBacklogTime)
+            let least = max(wait, Habit.burstMargin * earlier)
+            let window = [least, facts.periods.history].first {
                 $0 <= backlogged && $0 >= least && ready.growth(over: $0) ?? 0 >= minGrowth
             }
             let lasts =
                 facts.isOpen(kind, queue.object)
-                && (ready.change(over: facts.windows[2]) > 0 || queue.reachedLimit != nil)
-            guard let window = window ?? (lasts ? facts.windows[2] : nil) else { return nil }
+                && (ready.change(over: facts.periods.trend) > 0 || queue.reachedLimit != nil)
+            guard let window = window ?? (lasts ? facts.periods.trend : nil) else { return nil }
             // A backlog that is held level by expiry drifts with the publish rate. `MessagesExpire` reports that loss.
             if queue.reachedLimit == nil, let expiring = queue.unreadRate, expiring > ready.rate(over: window) {
                 return nil
@@ -46,11 +51,11 @@ struct SlowConsumers: Rule {
             let out =
                 queue.isCounted ? queue.history.map(\.firstDeliveries).rate(over: window) : queue.linkRate(over: window)
             // Consumers that do nothing at all are another problem.
-            guard out.map({ $0 > 0 && queue.isTaking(within: facts.windows[2]) }) ?? queue.hasConsumers else {
+            guard out.map({ $0 > 0 && queue.isTaking(within: facts.periods.trend) }) ?? queue.hasConsumers else {
                 return nil
             }
             // A client that has just woken up has had no time for the backlog.
-            guard lasts || queue.consumedFor >= (out == nil ? window : 2 * facts.lag) else { return nil }
+            guard lasts || queue.consumedFor >= (out == nil ? window : facts.comparableTime) else { return nil }
             return Self(
                 ready: queue.latest.ready, recentGrowth: queue.growth, period: window,
                 growthPerSecond: max(0, ready.rate(over: window)), outPerSecond: out,

@@ -15,6 +15,11 @@ struct StuckConsumer: Rule {
         .slowConsumers, .unackedGrowth, .hoardingConsumer, .queueFull, .messagesExpire, .deadLettersArriving,
     ]
 
+    /// A consumer that still gets deliveries and has room for more may collect a batch for this long.
+    private static let batchTime: Seconds = 300
+    /// The patience for a link. It is read at the moment itself, so it needs no allowance for late statistics.
+    private static let linkPatience: Seconds = 51
+
     /// The longest stall first.
     let holders: [Holder]
     let consumers: Int
@@ -38,13 +43,13 @@ struct StuckConsumer: Rule {
                     >= (stall.consumer.client.map(known.contains) == true
                         ? facts.patience : limit(of: stall, usual: usual, queue))
             }
-            // A link is read at the moment itself, so it needs no allowance for late statistics.
+            let linkLimit = max(facts.scaled(linkPatience), Habit.jobMargin * queue.usualUncountedHold)
             let holders =
                 stuck.map {
                     Holder(
                         client: $0.consumer.client, held: $0.held, prefetch: $0.consumer.prefetch, seconds: $0.seconds)
                 }
-                + uncounted.filter { $0.seconds >= max(0.85 * facts.patience, 3 * queue.usualUncountedHold) }
+                + uncounted.filter { $0.seconds >= linkLimit }
                 .map { Holder(client: $0.client, held: $0.held, prefetch: nil, seconds: $0.seconds) }
             guard let longest = holders.map(\.seconds).max() else { return nil }
             return Self(
@@ -66,22 +71,23 @@ struct StuckConsumer: Rule {
         let facts = queue.facts
         // Celery prefetches tasks and holds them until they are due, which matters only if others wait meanwhile.
         if queue.holdsByDesign {
-            return queue.ready.duration { $0 > 0 } >= facts.windows[4] ? max(facts.windows[4], 3 * usual) : .infinity
+            return queue.ready.duration { $0 > 0 } >= facts.periods.history
+                ? max(facts.periods.history, Habit.jobMargin * usual) : .infinity
         }
-        var limit = max(facts.patience, 3 * usual)
+        var limit = max(facts.patience, Habit.jobMargin * usual)
         // One that collects a batch still gets deliveries.
         if let prefetch = stall.consumer.prefetch, stall.held < prefetch, queue.delivered.unchangedFor < facts.patience,
             stall.held > 1
         {
-            limit = max(limit, 5 * facts.patience)
+            limit = max(limit, facts.scaled(batchTime))
         }
         // Jobs may take longer than the broker keeps samples. Then the age of the connection tells how long.
         if stall.held == 1, let channel = stall.consumer.channel, let done = channel.last?.settled, done > 0,
             channel.value(ago: channel.span)?.settled == done, let client = stall.consumer.client,
-            let connectedAt = facts.observed.connections[client.connection]?.info.connectedAt
+            let age = facts.observed.connections[client.connection].flatMap({ facts.age(of: $0.info) })
         {
             limit = max(
-                limit, 3 * (facts.wallClock + facts.now - Double(connectedAt) / 1_000 - stall.seconds) / Double(done))
+                limit, Habit.jobMargin * (age - stall.seconds) / Double(done))
         }
         return limit
     }
@@ -114,7 +120,9 @@ struct StuckConsumer: Rule {
         }
         return lines
             + (usualSeconds > 0
-                ? ["Before that, no message was held for much more than \((usualSeconds + 10).asAge)."] : [])
+                ? [
+                    "Before that, no message was held for much more than \((usualSeconds + Seconds(KeptCounters.step)).asAge)."
+                ] : [])
     }
 
     var outlook: String? {

@@ -5,6 +5,7 @@ import WarrenManagementModel
 struct UnackedGrowth: Rule {
     static let kind = Problem.Kind.unackedGrowth
 
+    /// A smaller growth is the ordinary variation of the messages in flight.
     private static let minGrowth = 10
     /// Messages in flight grow with the traffic (Little's law). Consumers may hold what they acknowledge in this time.
     private static let minHoldTime: Seconds = 1
@@ -21,13 +22,13 @@ struct UnackedGrowth: Rule {
             guard queue.latest.unacked >= minGrowth, !queue.consumers.isEmpty, !queue.holdsByDesign, queue.isCounted
             else { return nil }
             let unacked = queue.history.map(\.unacked)
-            let window = facts.windows[2...].first {
+            let window = facts.periods.forTrends.first {
                 unacked.growth(over: $0) ?? 0 >= minGrowth && queue.settled.rises(over: $0)
             }
             let lasts =
-                facts.isOpen(kind, queue.object) && unacked.change(over: facts.windows[2]) > 0
-                && queue.settled.change(over: facts.windows[2]) > 0
-            guard let window = window ?? (lasts ? facts.windows[2] : nil) else { return nil }
+                facts.isOpen(kind, queue.object) && unacked.change(over: facts.periods.trend) > 0
+                && queue.settled.change(over: facts.periods.trend) > 0
+            guard let window = window ?? (lasts ? facts.periods.trend : nil) else { return nil }
             guard Double(queue.latest.unacked) > minHoldTime * queue.settled.rate(over: window) else { return nil }
             let top = queue.consumers.max { $0.channel?.last?.unacked ?? 0 < $1.channel?.last?.unacked ?? 0 }
             let limits = queue.consumers.map(\.prefetch)

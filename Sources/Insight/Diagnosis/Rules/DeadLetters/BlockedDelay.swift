@@ -6,6 +6,9 @@ import WarrenManagementModel
 struct BlockedDelay: Rule {
     static let kind = Problem.Kind.blockedDelay
 
+    /// Shorter pauses come from delays that differ a little.
+    private static let minBlockedTime: Seconds = 90
+
     let ready: Int
     let blockedSeconds: Seconds
     /// How long messages used to wait; nil if none was seen to leave.
@@ -28,9 +31,9 @@ struct BlockedDelay: Rule {
             let hasFlowed = queue.latest.unread - (left.value(ago: left.span) ?? 0) > 2 * slack && rate > 0
             let usual = earlier?.usualSeconds ?? (hasFlowed ? Double(length) / rate : nil)
             // A queue that fills for the first time may have long delays throughout.
-            let isFilling = usual == nil && queue.published.unchangedFor < blocked - facts.windows[0]
+            let isFilling = usual == nil && queue.published.unchangedFor < blocked - facts.periods.recent
             guard !isFilling || earlier != nil,
-                blocked >= max(1.5 * facts.patience, earlier == nil ? 3 * (usual ?? 0) : 0)
+                blocked >= max(facts.scaled(minBlockedTime), earlier == nil ? Habit.jobMargin * (usual ?? 0) : 0)
             else { return nil }
             return Self(
                 ready: queue.latest.ready, blockedSeconds: blocked, usualSeconds: usual,

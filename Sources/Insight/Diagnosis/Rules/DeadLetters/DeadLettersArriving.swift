@@ -17,8 +17,12 @@ struct DeadLettersArriving: Rule {
 
     /// A smaller share of failures is everyday business.
     private static let everydayShare = 0.05
-    private static let minGrowth = 10
+    /// The new dead letters that are worth a note, and an alarm.
+    private static let minGrowth = (ofNote: 3, ofAlarm: 10)
+    /// So many dead letters at once are worth a note.
     private static let minBurst = 100
+    /// The thresholds of an alarm are divided by this while it lasts, so that it does not flap.
+    private static let hysteresis = 2
 
     let count: Int
     /// 0 if ``count`` messages have come in one burst.
@@ -33,27 +37,30 @@ struct DeadLettersArriving: Rule {
     static func finding(_ queue: QueueFacts) -> Finding? {
         let facts = queue.facts
         guard queue.latest.total > 0, queue.role == .deadLetters else { return nil }
-        guard let (_, window) = facts.steadyRate(of: queue.total, slack: { _ in 2 }), window >= facts.windows[0] else {
+        guard let (_, window) = facts.steadyRate(of: queue.total, slack: { _ in minGrowth.ofNote - 1 }),
+            window >= facts.periods.recent
+        else {
             return burst(into: queue)
         }
-        let span = max(window, facts.windows[2])
+        let span = max(window, facts.periods.trend)
         let filling = min(span, queue.total.risingFor(gap: window / 2) + facts.lag)
         let rate = queue.total.rate(over: filling)
         let cause = Self(
             count: queue.latest.total, perSecond: rate, origins: origins(of: queue, rate: rate, over: filling),
             forecast: queue.forecast, recentGrowth: queue.growth)
         let wasAlarm = facts.problem(kind, of: queue.object)?.severity == .warning
-        let isMany = queue.total.change(over: span) >= minGrowth / (wasAlarm ? 2 : 1)
+        let divisor = wasAlarm ? hysteresis : 1
+        let isMany = queue.total.change(over: span) >= minGrowth.ofAlarm / divisor
         let share = cause.origins.map { $0.share ?? 1 }.max() ?? 1
         return cause.finding(
-            isMany && share >= everydayShare / (wasAlarm ? 2 : 1) ? .warning : .info, queue.object,
+            isMany && share >= everydayShare / Double(divisor) ? .warning : .info, queue.object,
             with: cause.origins.map { BrokerObject(.queue, $0.queue, in: queue.id.vhost) },
-            lasted: queue.total.risingFor(gap: max(window / 2, 4 / max(rate, 1e-3))), chart: (.ready, queue.total))
+            lasted: queue.total.risingFor(atRate: max(rate, 0), minGap: window / 2), chart: (.ready, queue.total))
     }
 
     /// Many messages that consumers have rejected at once in the last minutes. That is over, so it is no alarm.
     private static func burst(into queue: QueueFacts) -> Finding? {
-        let window = queue.facts.windows[3]
+        let window = queue.facts.periods.long
         let count = queue.total.change(over: window)
         let sources = queue.failingSources.filter {
             $0.isCounted && $0.history.map(\.discarded).change(over: window) * 2 >= count

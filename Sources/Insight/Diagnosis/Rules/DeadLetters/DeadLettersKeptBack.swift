@@ -15,7 +15,7 @@ struct DeadLettersKeptBack: Rule {
             // While all is well, a few are always on their way.
             let kept = queue.history.map(\.keptBack)
             let lasted = min(kept.notFallenFor, kept.duration { $0 > 0 })
-            guard lasted >= facts.windows[0] else { return nil }
+            guard lasted >= facts.periods.recent else { return nil }
             return Self(count: count, exchange: queue.rules.deadLetterExchange ?? "").finding(
                 .warning, queue.object, lasted: lasted, chart: (.ready, kept))
         }

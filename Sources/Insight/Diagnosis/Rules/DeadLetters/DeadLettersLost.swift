@@ -8,6 +8,8 @@ struct DeadLettersLost: Rule {
 
     /// Without a dead-letter exchange, a consumer may reject a few messages in order to discard them.
     private static let deliberateShare = 0.05
+    /// So many rejected messages that have reached no dead-letter queue show that they have no route.
+    private static let minUnrouted = 10
 
     let perSecond: Double
     let deliveriesPerSecond: Double
@@ -23,11 +25,11 @@ struct DeadLettersLost: Rule {
             let limit = queue.record.info?.deliveryLimit ?? queue.rules.deliveryLimit(on: facts.observed.capabilities)
             let isAtLimit =
                 limit.map {
-                    $0 > 0 && queue.history.map(\.redelivered).rate(over: facts.windows[2]) >= rate * Double($0) / 2
+                    $0 > 0 && queue.history.map(\.redelivered).rate(over: facts.periods.trend) >= rate * Double($0) / 2
                 } == true
             let discarded = queue.history.map(\.discarded)
-            let lasted = discarded.risingFor(gap: max(facts.windows[0], 4 / rate))
-            let deliveries = queue.history.map(\.firstDeliveries).rate(over: min(lasted, facts.windows[2]))
+            let lasted = discarded.risingFor(atRate: rate, minGap: facts.periods.recent)
+            let deliveries = queue.history.map(\.firstDeliveries).rate(over: min(lasted, facts.periods.trend))
             let cause = Self(
                 perSecond: rate, deliveriesPerSecond: max(rate, deliveries),
                 deliveryLimit: isAtLimit && queue.record.type == .quorum ? limit : nil, fate: fate)
@@ -43,10 +45,10 @@ struct DeadLettersLost: Rule {
     /// Nil if they are kept. Where the bindings leave that open, the queues behind them tell.
     private static func fate(in queue: QueueFacts) -> DeadLetterFate? {
         guard !queue.deadLetterFate.isLost else { return queue.deadLetterFate }
-        let (targets, window) = (queue.deadLetterTargets, queue.facts.windows[2])
+        let (targets, window) = (queue.deadLetterTargets, queue.facts.periods.trend)
         let discarded = queue.history.map(\.discarded)
         guard queue.rules.deadLetterKey == nil, !targets.isEmpty, discarded.rises(over: window),
-            discarded.change(over: window) >= 10,
+            discarded.change(over: window) >= minUnrouted,
             targets.allSatisfy({
                 $0.role == .deadLetters && !$0.rules.limitsLength && $0.history.unchangedFor >= window
             })

@@ -8,7 +8,21 @@ struct EndlessRetries: Rule {
     static let kind = Problem.Kind.endlessRetries
     static let explains: Set<Problem.Kind> = [.slowConsumers, .queueFull]
 
+    /// Retries that succeed or are given up level off within so many delays.
     private static let rounds = 5.0
+    /// Each waiting message must have failed so many times on average.
+    private static let minFailuresEach = 3
+    /// With this many times as many failures as new or finished messages, the same messages are circling.
+    private static let circlingFactor = 10
+    /// More traffic makes more retries too, so it may have risen by at most this factor.
+    private static let maxTrafficRise = 4.0 / 3
+    /// The problem lasts while this share of the messages still waits.
+    private static let lastingShare = 0.8
+    /// The least growth in messages: of the level, and of the peaks from one third of the period to the next. For large
+    /// counts, the square root of the count takes their place, because that is how far chance moves it.
+    private static let minGrowth = (ofLevel: 20.0, ofPeaks: 4.0)
+    /// Lower peaks than this are too irregular to compare.
+    private static let minPeak = 50
 
     /// Nil for delayed retry.
     let retryQueue: String?
@@ -46,25 +60,24 @@ struct EndlessRetries: Rule {
         _ queue: QueueFacts, _ retry: QueueFacts?, waiting: Timeline<Int>, failures: Timeline<Int>, delay: Int?
     ) -> Finding? {
         let facts = queue.facts
-        let window = max(facts.windows[2], rounds * Seconds(delay ?? 0) / 1_000)
+        let window = max(facts.periods.trend, rounds * Seconds(milliseconds: delay ?? 0))
         let (failed, isOpen) = (failures.change(over: window), facts.isOpen(kind, queue.object))
         guard isOpen ? failed > 0 : failures.rises(over: window), let count = waiting.values(from: window / 3).max(),
-            failed >= 3 * count || isOpen
+            failed >= minFailuresEach * count || isOpen
         else { return nil }
-        // More traffic makes more retries too.
-        let fresh = queue.published.thirds(over: window) ?? [0, 0, 0]
-        let isGrowing =
-            Double(waiting.growth(over: window) ?? 0) >= max(20, 2 * Double(count).squareRoot())
-            && fresh[2] * 3 <= fresh[0] * 4
+        let fresh = queue.published.thirds(over: window) ?? []
+        let hasSteadyTraffic = Double(fresh.last ?? 0) <= maxTrafficRise * Double(fresh.first ?? 0)
+        let hasLevelGrown =
+            Double(waiting.growth(over: window) ?? 0) >= max(minGrowth.ofLevel, 2 * Double(count).squareRoot())
+        let isGrowing = hasLevelGrown || hasGrown(waiting, over: window, count: count)
         // Each message that is given up after a few attempts is still acknowledged, or published, once.
         let isCircling =
-            failed >= 10 * (max(queue.published.change(over: window), 1))
-            && failed >= 10 * (retry?.latest.published ?? 0 > 0 ? 0 : queue.settled.change(over: window))
-        let lasts = isOpen && count * 5 >= 4 * (waiting.values(from: window, to: window * 2 / 3).max() ?? 0)
-        guard
-            isGrowing || isCircling || lasts
-                || hasGrown(waiting, over: window, count: count) && fresh[2] * 3 <= fresh[0] * 4
-        else { return nil }
+            failed >= circlingFactor * (max(queue.published.change(over: window), 1))
+            && failed >= circlingFactor * (retry?.latest.published ?? 0 > 0 ? 0 : queue.settled.change(over: window))
+        let earlyCount = waiting.values(from: window, to: window * 2 / 3).max() ?? 0
+        let lasts = isOpen && Double(count) >= lastingShare * Double(earlyCount)
+        let pilesUp = isGrowing && hasSteadyTraffic
+        guard pilesUp || isCircling || lasts else { return nil }
         return Self(
             retryQueue: retry?.id.name, waiting: count, failuresPerSecond: failures.rate(over: window),
             acksPerSecond: queue.settled.rate(over: window)
@@ -77,9 +90,9 @@ struct EndlessRetries: Rule {
     /// Messages that failed together come back together, so a sample may catch the retry queue nearly empty. Its peaks do not.
     private static func hasGrown(_ waiting: Timeline<Int>, over window: Seconds, count: Int) -> Bool {
         let peaks = [3.0, 2, 1].map { waiting.values(from: window * $0 / 3, to: window * ($0 - 1) / 3).max() ?? 0 }
-        let least = max(4, Double(count).squareRoot() / 2)
+        let least = max(minGrowth.ofPeaks, Double(count).squareRoot() / 2)
         return waiting.span >= window && Double(peaks[1] - peaks[0]) >= least && Double(peaks[2] - peaks[1]) >= least
-            && peaks[2] >= 50
+            && peaks[2] >= minPeak
     }
 
     var size: Double { failuresPerSecond }

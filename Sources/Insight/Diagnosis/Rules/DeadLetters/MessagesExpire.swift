@@ -21,18 +21,18 @@ struct MessagesExpire: Rule {
             let (ttl, fate) = (queue.rules.messageTTL, queue.deadLetterFate)
             // A consumer that leaves nothing ready keeps up, and one that came and went may not have been counted.
             let rate =
-                ttl == 0 || queue.history.values(from: facts.windows[0]).allSatisfy({ $0.ready > 0 })
+                ttl == 0 || queue.history.values(from: facts.periods.recent).allSatisfy({ $0.ready > 0 })
                     || ttl != nil && !queue.hasConsumers ? queue.unreadRate : nil
             // A delay queue without a route will lose all that it holds.
             let willLose = queue.role == .delay && fate.isBroken && queue.latest.ready > 0
             guard rate != nil || willLose else { return nil }
             let cause = Self(
-                perSecond: rate, ttlSeconds: ttl.map { Seconds($0) / 1_000 }, fate: fate,
+                perSecond: rate, ttlSeconds: ttl.map { Seconds(milliseconds: $0) }, fate: fate,
                 inPerSecond: queue.published.rate(over: facts.patience),
                 outPerSecond: queue.delivered.rate(over: facts.patience))
             return cause.finding(
                 fate.isLost && rate != nil ? .critical : .warning, queue.object, with: fate.objects(in: queue.id.vhost),
-                lasted: rate.map { queue.history.map(\.unread).risingFor(gap: max(facts.lag, 4 / $0)) } ?? 0,
+                lasted: rate.map { queue.history.map(\.unread).risingFor(atRate: $0, minGap: facts.lag) } ?? 0,
                 chart: (.ready, queue.ready))
         }
     }

@@ -6,6 +6,9 @@ struct QueueFull: Rule {
     static let kind = Problem.Kind.queueFull
     static let explains: Set<Problem.Kind> = [.deadLettersArriving, .unconfirmed]
 
+    /// The queue has been full for as long as it has had this share of its present length.
+    private static let sameLengthShare = 0.9
+
     let limit: QueueLimit
     /// Nil if no counter proves that messages arrive.
     let perSecond: Double?
@@ -19,7 +22,7 @@ struct QueueFull: Rule {
             guard let limit = queue.reachedLimit, queue.role != .buffer else { return nil }
             let unread = queue.history.map(\.unread)
             // A full queue loses messages to a single burst too. Dead letters that arrive are in no counter of its own.
-            let burst = facts.windows[...2].first {
+            let burst = [facts.periods.recent, facts.patience, facts.periods.trend].first {
                 $0 <= queue.countedFor && unread.change(over: $0) > queue.unreadSlack(over: $0)
             }
             .flatMap { queue.published.change(over: $0) >= unread.change(over: $0) ? unread.rate(over: $0) : nil }
@@ -28,9 +31,9 @@ struct QueueFull: Rule {
                 ? queue.failingSources.compactMap { $0.discardRate ?? $0.unreadRate }.reduce(0, +) : 0
             let rate =
                 queue.unreadRate ?? burst
-                ?? (arriving > 0 && queue.ready.change(over: facts.windows[0]) == 0 ? arriving : nil)
-            let lasted = queue.ready.duration { $0 * 10 >= queue.latest.ready * 9 }
-            guard rate != nil || queue.latest.ready > 0 && lasted >= facts.windows[0] else { return nil }
+                ?? (arriving > 0 && queue.ready.change(over: facts.periods.recent) == 0 ? arriving : nil)
+            let lasted = queue.ready.duration { Double($0) >= sameLengthShare * Double(queue.latest.ready) }
+            guard rate != nil || queue.latest.ready > 0 && lasted >= facts.periods.recent else { return nil }
             let cause = Self(
                 limit: limit, perSecond: rate, refuses: queue.rules.refusesWhenFull, fate: queue.deadLetterFate,
                 outPerSecond: queue.isCounted ? queue.delivered.rate(over: facts.patience) : nil)

@@ -18,7 +18,7 @@ struct ForwardingRefused: Rule {
         facts.queues.compactMap { queue in
             guard queue.rules.refusesWhenFull, let limit = queue.reachedLimit else { return nil }
             let fullFor = queue.ready.duration { $0 >= queue.latest.ready }
-            guard fullFor >= facts.windows[0],
+            guard fullFor >= facts.periods.recent,
                 let forwarder = facts.connectedForwarders.first(where: { isRefused($0, by: queue) })
             else { return nil }
             let source = facts.source(of: forwarder)

@@ -16,7 +16,8 @@ struct ShovelWithoutTarget: Rule {
         facts.observed.shovels.values.compactMap { record in
             let shovel = record.forwarder
             let runningFor = record.ran.duration { $0 }
-            guard runningFor >= facts.windows[0], let destination = shovel.destination, facts.targets(of: shovel) == []
+            guard runningFor >= facts.periods.recent, let destination = shovel.destination,
+                facts.targets(of: shovel) == []
             else { return nil }
             let source = facts.source(of: shovel)
             let isStuck = destination.isQueue && record.info.pending ?? 0 > 0

@@ -7,6 +7,9 @@ struct StreamDuplicates: Rule {
     static let kind = Problem.Kind.streamDuplicates
     static let needs: [Source] = [.streamPublishers, .queues]
 
+    /// A publisher that has restarted sends its last messages again on purpose, and has new ones within this time.
+    private static let resendTime: Seconds = 45
+
     let client: Client?
     let name: String
     let perSecond: Double
@@ -21,10 +24,9 @@ struct StreamDuplicates: Rule {
             let still =
                 record.screening.map { (facts.observed.readAt[.queues] ?? 0) - $0.changedAt }
                 ?? record.history.map(\.total).unchangedFor
-            // A publisher that has restarted sends its last messages again on purpose, and soon has new ones.
             let earlier = facts.problem(kind, of: .queue(publisher.queue))?.cause as? Self
             let window = min(earlier?.stored == stored ? .infinity : still, confirmed.span)
-            guard window >= 0.75 * facts.patience, confirmed.rises(over: min(window, facts.windows[2])) else {
+            guard window >= facts.scaled(resendTime), confirmed.rises(over: min(window, facts.periods.trend)) else {
                 return nil
             }
             let cause = Self(

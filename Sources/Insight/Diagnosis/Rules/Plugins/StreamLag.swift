@@ -9,6 +9,8 @@ struct StreamLag: Rule {
 
     /// A reader is always about one chunk behind.
     private static let minLag = 100
+    /// The count of a stream is up to this much older than the lag.
+    private static let countAge: Seconds = 15
 
     let client: Client?
     let lag: Int
@@ -24,12 +26,12 @@ struct StreamLag: Rule {
                 growthPerSecond: lags.rate(over: facts.patience),
                 retained: facts.observed.queues[reader.queue]?.latest?.total)
             // One that is ten minutes behind has been falling behind for longer than it was watched.
-            let windows = [min(lags.span, facts.windows[0]), facts.windows[1], facts.windows[2]].filter {
+            let windows = [min(lags.span, facts.periods.recent), facts.patience, facts.periods.trend].filter {
                 $0 >= facts.lag
             }
             let isGrowing = windows.contains { window in
                 lags.growth(over: window).map {
-                    window >= facts.windows[2] || Double(cause.lag) * window > Double($0) * facts.windows[2]
+                    window >= facts.periods.trend || Double(cause.lag) * window > Double($0) * facts.periods.trend
                 } == true
             }
             let isBehind = isGrowing || facts.isOpen(kind, subject) && lags.change(over: facts.patience) >= 0
@@ -39,9 +41,8 @@ struct StreamLag: Rule {
         }
     }
 
-    /// The count of a stream is seconds older than the lag.
     private var isOvertaken: Bool {
-        retained.map { $0 > 0 && Double(lag) > Double($0) + 15 * max(0, growthPerSecond) } == true
+        retained.map { $0 > 0 && Double(lag) > Double($0) + Self.countAge * max(0, growthPerSecond) } == true
     }
 
     var summary: String {

@@ -22,7 +22,7 @@ struct OpenTransaction: Rule {
             let age =
                 watched >= facts.lag && counts.growth(over: watched) != nil
                 ? Double(counts.last ?? 0) / counts.rate(over: watched) : 0
-            guard max(watched, age) >= facts.windows[2] || watched > 0 && facts.isOpen(kind, client.object) else {
+            guard max(watched, age) >= facts.periods.trend || watched > 0 && facts.isOpen(kind, client.object) else {
                 return nil
             }
             return Self(

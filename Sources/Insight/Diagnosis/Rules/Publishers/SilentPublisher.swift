@@ -9,7 +9,14 @@ struct SilentPublisher: Rule {
     static let kind = Problem.Kind.silentPublisher
     static let explains: Set<Problem.Kind> = [.silentPublisher]
 
+    /// Fewer messages than this are no steady flow.
     private static let minMessages = 30
+    /// A deployment may interrupt a publisher for this long.
+    private static let minSilence: Seconds = 90
+    /// A flow that has lasted this long, and since the history begins, was no job that may have finished.
+    private static let constantTime: Seconds = 300
+    /// Each sample of a steady flow has new messages, but one may come this much later than the others.
+    private static let sampleJitter: Seconds = 5
 
     let usualPerSecond: Double
     let silentSeconds: Seconds
@@ -23,13 +30,13 @@ struct SilentPublisher: Rule {
         return (facts.queues + open).compactMap { queue in
             let (published, earlier) = (queue.published, facts.problem(kind, of: queue.object))
             let silent = published.unchangedFor
-            guard silent >= 1.5 * facts.patience, !queue.record.isExclusive, !queue.record.isAutoDelete,
+            guard silent >= facts.scaled(minSilence), !queue.record.isExclusive, !queue.record.isAutoDelete,
                 queue.role == .work,
                 !Convention.errorQueue.matches(queue.id.name)
             else { return nil }
             // The time before the silence in which every sample had new messages.
             let rows = published.rows.dropLast().reversed().prefix {
-                $0.until - $0.time < facts.lag + 5 && $0.value > 0
+                $0.until - $0.time < facts.lag + sampleJitter && $0.value > 0
             }
             let steady = (published.rows.last?.time ?? 0) - (rows.last?.time ?? .infinity)
             let count = queue.latest.published - (rows.last?.value ?? 0)
@@ -37,19 +44,20 @@ struct SilentPublisher: Rule {
             guard
                 known != nil
                     || steady >= facts.patience && count >= minMessages
-                        && silent >= 2.5 * published.usualPause(while: { $0 > 0 })
+                        && silent >= Habit.pauseMargin * published.usualPause(while: { $0 > 0 })
             else { return nil }
             // Its channel has published at least as much, and has stood still since.
             let stopped = (facts.channelsByVhost[queue.id.vhost.exact] ?? []).filter { channel in
                 let own = channel.history.map(\.published)
                 return own.last ?? 0 >= min(count, minMessages)
-                    && own.unchangedFor >= max(facts.lag, min(own.span, silent) - 2 * facts.lag)
-                    && own.unchangedFor <= silent + 2 * facts.lag
+                    && own.unchangedFor >= max(facts.lag, min(own.span, silent) - facts.comparableTime)
+                    && own.unchangedFor <= silent + facts.comparableTime
             }.compactMap { facts.client(of: $0.info) }
             let clients =
                 stopped.isEmpty
                 ? (known?.clients ?? []).filter { facts.observed.connections[$0.connection] != nil } : stopped
-            let wasConstant = steady >= 5 * facts.patience && rows.last?.time ?? 0 <= published.start + facts.lag
+            let wasConstant =
+                steady >= facts.scaled(constantTime) && rows.last?.time ?? 0 <= published.start + facts.lag
             guard !clients.isEmpty || wasConstant || known?.clients.isEmpty == true else { return nil }
             return Self(
                 usualPerSecond: known?.usualPerSecond ?? Double(count) / steady, silentSeconds: silent, clients: clients

@@ -6,6 +6,9 @@ struct Unconfirmed: Rule {
     static let kind = Problem.Kind.unconfirmed
     static let needs = [Source.channels]
 
+    /// The election of a new leader delays confirms by up to half of this time.
+    private static let minWait: Seconds = 20
+
     let client: Client
     let waiting: Int
     let seconds: Seconds
@@ -18,7 +21,7 @@ struct Unconfirmed: Rule {
             }
             let seconds = min(waits.span, channel.history.map(\.accepted).unchangedFor)
             // A publisher whose messages are all refused gets no confirm either, but goes on publishing.
-            guard seconds >= facts.patience / 3,
+            guard seconds >= facts.scaled(minWait),
                 channel.history.map(\.published).change(over: seconds) <= channel.info.messagesUnconfirmed ?? 0
             else { return nil }
             return Self(client: client, waiting: channel.info.messagesUnconfirmed ?? 0, seconds: seconds)

@@ -11,6 +11,14 @@ struct Unroutable: Rule {
     static let needs: [Source] = [.vhosts, .channels]
     static let explains: Set<Problem.Kind> = [.silentPublisher]
 
+    /// So many messages may be published before their binding exists, as when an application starts.
+    private static let toleratedMessages = 4
+    /// An exchange is to blame if it lacks at least this share of the unexplained messages.
+    private static let blamedShare = 1.0 / 3
+    /// The rates are of different moments, so they never add up exactly. Beside messages that are dropped on purpose, those of
+    /// the vhost must be this many times as many, or those of one exchange this share of them.
+    private static let besideIntended = (ofVhost: 2.0, ofExchange: 0.1)
+
     let perSecond: Double
     /// The time over which that rate is the average.
     let period: Seconds
@@ -26,8 +34,9 @@ struct Unroutable: Rule {
             let exchanges = facts.observed.exchanges.values.filter {
                 $0.info.vhost === name && $0.history.last?.published ?? 0 > 0
             }
-            guard let (rate, window) = facts.steadyRate(of: counter, slack: { _ in 4 }),
-                exchanges.allSatisfy({ $0.history.span > 0 }) || window > facts.windows[0] && facts.watched > facts.lag
+            guard let (rate, window) = facts.steadyRate(of: counter, slack: { _ in toleratedMessages }),
+                exchanges.allSatisfy({ $0.history.span > 0 })
+                    || window > facts.periods.recent && facts.watched > facts.lag
             else { return nil }
             let suspects = exchanges.filter { $0.history.map(\.published).change(over: window) > 0 }.map { exchange in
                 (
@@ -37,13 +46,12 @@ struct Unroutable: Rule {
             }.sorted { ($0.missing, $0.exchange.info.id) > ($1.missing, $1.exchange.info.id) }
             let expected = suspects.filter(\.isOptional).reduce(0) { $0 + $1.missing }
             let others = suspects.filter { !$0.isOptional }
-            let leaking = others.first { $0.missing >= (rate - expected) / 3 }
-            // The rates are of different moments, so they never add up exactly.
-            guard
-                expected == 0 || rate > 2 * expected && !others.isEmpty
-                    || leaking.map({ $0.missing > 0.1 * expected && $0.exchange.history.span >= facts.windows[0] })
-                        == true
-            else { return nil }
+            let leaking = others.first { $0.missing >= blamedShare * (rate - expected) }
+            let showsInVhost = rate > besideIntended.ofVhost * expected && !others.isEmpty
+            let showsInExchange = leaking.map {
+                $0.missing > besideIntended.ofExchange * expected && $0.exchange.history.span >= facts.periods.recent
+            }
+            guard expected == 0 || showsInVhost || showsInExchange == true else { return nil }
             let exchange = (leaking ?? (others.count == 1 ? others[0] : nil))?.exchange.info
             let channels =
                 facts.channelsByVhost[name.exact]?.filter { $0.history.map(\.unroutable).change(over: window) > 0 }
@@ -62,7 +70,7 @@ struct Unroutable: Rule {
             return cause.finding(
                 cause.isReturned ? .warning : .critical, subject,
                 with: (queues ?? []).filter { facts.isOpen(.silentPublisher, $0) },
-                lasted: counter.risingFor(gap: max(window / 2, 4 / rate)), chart: (.unroutable, counter))
+                lasted: counter.risingFor(atRate: rate, minGap: window / 2), chart: (.unroutable, counter))
         }
     }
 
