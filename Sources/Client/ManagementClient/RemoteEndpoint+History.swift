@@ -76,7 +76,7 @@ extension KeptSample {
 }
 
 extension KeptSample.Figure {
-    fileprivate var isLevel: Bool { self == .ready || self == .unacknowledged || self == .memory }
+    fileprivate var isLevel: Bool { [.ready, .unacknowledged, .memory, .freeDisk].contains(self) }
 }
 
 extension JSONValue {

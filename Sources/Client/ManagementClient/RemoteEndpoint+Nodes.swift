@@ -80,7 +80,7 @@ extension RemoteEndpoint: NodeAsking {
         return readings.isEmpty ? nil : QueueCounts(readings).entries
     }
 
-    private func readings(_ family: MetricsReader.Family, on nodes: [String]) async -> [MetricsScraper.NodeMetrics] {
+    func readings(_ family: MetricsReader.Family, on nodes: [String]) async -> [MetricsScraper.NodeMetrics] {
         // Neither can be asked for now: they may hang.
         let (overview, vhosts) = recent.withLock { ($0.overview, $0.vhosts?.list) }
         guard let overview, let vhosts, !scraper.addresses.isOff else { return [] }

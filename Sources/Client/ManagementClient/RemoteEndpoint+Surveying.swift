@@ -55,6 +55,12 @@ extension RemoteEndpoint: Surveying {
         try await past("/api/vhosts/\(name.percentEncoded)", "vhost '\(name)'", tag: "administrator")
     }
 
+    /// `GET /api/nodes/NAME` with `node_stats_age`.
+    package func past(ofNode name: String) async throws(EndpointError) -> KeptCounters {
+        let path = "/api/nodes/\(name.percentEncoded)" + Self.query("node_stats")
+        return (try await get(path, "node '\(name)'", tag: "monitoring") as Samples).counters
+    }
+
     private func past(_ path: String, _ resource: String, tag: String) async throws(EndpointError) -> KeptCounters {
         (try await get(path + Self.query("msg_rates"), resource, tag: tag) as Samples).counters
     }
@@ -123,7 +129,9 @@ private struct Samples: Decodable {
         init?(intValue: Int) { nil }
     }
 
-    private static let levels = ["messages", "messages_ready", "messages_unacknowledged"]
+    private static let levels = [
+        "messages", "messages_ready", "messages_unacknowledged", "mem_used", "disk_free", "fd_used",
+    ]
     private static let counts = [
         "publish", "confirm", "deliver_get", "deliver_no_ack", "get_no_ack", "get_empty", "ack", "redeliver",
         "drop_unroutable", "return_unroutable",

@@ -19,12 +19,17 @@ extension Seconds {
 package struct Diagnosis: Sendable {
     /// The default of ``init(patience:wallClock:)``.
     package static let defaultPatience: Seconds = 60
+    /// A certificate is a problem from so many days before it expires. Automatic renewals usually come a month before.
+    package static let certificateNoticeDays = 14
 
     /// The result of the last ``evaluate(at:)``.
     package private(set) var log = ProblemLog()
     /// What the rules need to know about single objects, the most urgent first.
     package private(set) var requests: [Request] = []
+    /// Tests switch this off, to show that the symptoms alone tell trouble from health.
+    var findsCauses = true
     private var observations = Observations()
+    private var symptoms = SymptomMemory()
     private let patience: Seconds
     private let wallClock: Seconds
 
@@ -33,7 +38,8 @@ package struct Diagnosis: Sendable {
     ///     longer. All other waiting times are multiples of this.
     ///   - wallClock: Seconds since 1970 at time 0.
     package init(patience: Seconds = defaultPatience, wallClock: Seconds = 0) {
-        (self.patience, self.wallClock) = (patience, wallClock)
+        self.patience = patience
+        self.wallClock = wallClock
     }
 
     /// Stores a reading. The log changes with the next ``evaluate(at:)``.
@@ -41,9 +47,29 @@ package struct Diagnosis: Sendable {
 
     /// Applies every rule, and begins and ends problems.
     package mutating func evaluate(at now: Seconds) {
-        let facts = Facts(observations, open: log.open, patience: patience, now: now, wallClock: wallClock)
-        log.update(with: Problem.Kind.allCases.filter(facts.canApply).flatMap { $0.rule.find(in: facts) }, facts)
+        let facts = Facts(
+            observations, open: log.open, symptoms: symptoms, findsCauses: findsCauses, patience: patience, now: now,
+            wallClock: wallClock)
+        let findings = Problem.Kind.allCases.filter(facts.canApply).flatMap { $0.rule.find(in: facts) }
+        symptoms.update(with: findings, facts)
+        log.update(with: Self.withoutExplainedSymptoms(findings, facts), facts)
         requests = Request.all(facts)
+    }
+
+    /// A general symptom gives way to the problem of its queue that explains it, also while that problem is clearing.
+    private static func withoutExplainedSymptoms(_ findings: [Finding], _ facts: Facts) -> [Finding] {
+        var explained: Set<Problem.Key> = []
+        func note(_ kind: Problem.Kind, of objects: [BrokerObject]) {
+            for symptom in kind.rule.explains where symptom.isGeneral {
+                explained.formUnion(objects.map { Problem.Key(kind: symptom, subject: $0) })
+            }
+        }
+        for finding in findings where finding.severity > .info { note(finding.key.kind, of: finding.objects) }
+        for problem in facts.recentAlarms { note(problem.kind, of: problem.objects) }
+        return findings.filter { finding in
+            guard finding.key.kind.isGeneral else { return true }
+            return finding.severity > .info && !explained.contains(finding.key)
+        }
     }
 }
 

@@ -16,8 +16,12 @@ package enum DetailTarget: Hashable, Sendable {
     case permission(PermissionInfo)
     /// A channel by its name: its consumers.
     case channel(String)
+    /// A node by its name: what uses its memory. That is costly, so it is read once, and again with a manual refresh.
+    case node(String)
     /// All bindings of a vhost; nil for all vhosts.
     case topology(vhost: String?)
+
+    var isReadOnce: Bool { if case .node = self { true } else { false } }
 
     /// Whether the details need a list of bindings or connections, which may be as long as any other list.
     var needsList: Bool {
@@ -48,6 +52,8 @@ package struct Detail: Hashable, Sendable {
     package var replicas: [ReplicaStatus] = []
     /// Policies and operator policies of the queue's vhost. At most one of each applies to the queue.
     package var policies: [PolicyInfo] = []
+    /// What uses the memory of a node; nil if the broker cannot tell.
+    package var memory: MemoryBreakdown?
     /// Why the state of the members could not be read.
     package var replicaError: EndpointError?
 
@@ -85,6 +91,8 @@ package struct Detail: Hashable, Sendable {
             detail.rights = try await ObjectRights.read(endpoint, permission)
         case .topology(let vhost):
             detail.outgoing = try await endpoint.bindings(.all(vhost: vhost))
+        case .node(let name):
+            detail.memory = try await (endpoint as? any Surveying)?.memoryBreakdown(ofNode: name)
         case .channel(let name):
             detail.channel = try await endpoint.channel(name: name)
         }

@@ -6,7 +6,9 @@ import WarrenPattern
 /// Decides which problems of a broker are muted: those that the user has muted, and the losses of `lossy_queues`.
 package struct Muting {
     /// What a queue that is meant to lose messages may do.
-    private static let ofLossyQueues: Set<Problem.Kind> = [.queueFull, .messagesExpire, .noConsumer]
+    private static let ofLossyQueues: Set<Problem.Kind> = [
+        .queueFull, .messagesExpire, .messagesDisappear, .noConsumer,
+    ]
 
     private let mutes: Mutes
     private let lossyQueues: [Glob]

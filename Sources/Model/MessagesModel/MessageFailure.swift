@@ -33,68 +33,107 @@ package struct MessageFailure: Hashable, Sendable {
     }
 }
 
-/// The headers that a framework adds when it moves a message to an error queue. Any publisher can write them.
-private struct Framework: Sendable {
-    var origin: String
-    var read: @Sendable (String) -> MessageFailure.Origin? = { .queue($0) }
-    var error: String
-
-    static let all = [
-        // MassTransit, "Exceptions": error pipe; the constants are in `MessageHeaders`.
-        Framework(origin: "MT-Fault-InputAddress", read: queue(atAddress:), error: "MT-Fault-Message"),
-        // NServiceBus, "Message Headers": error forwarding headers.
-        Framework(origin: "NServiceBus.FailedQ", error: "NServiceBus.ExceptionInfo.Message"),
-        // Rebus, `Rebus.Messages.Headers`: `SourceQueue` and `ErrorDetails`.
-        Framework(origin: "rbs2-source-queue", error: "rbs2-error-details"),
-        // Spring AMQP, `RepublishMessageRecoverer`. The key is in `springKey`.
-        Framework(origin: springExchange, read: { _ in .routed }, error: "x-exception-message"),
-    ]
-    static let (springExchange, springKey) = ("x-original-exchange", "x-original-routingKey")
-
-    /// Reads `rabbitmq://host/vhost/name` or `rabbitmq://host/name`. The name is that of the endpoint's exchange, and
-    /// also of its queue unless the parameter `queue` names another.
-    @Sendable private static func queue(atAddress address: String) -> MessageFailure.Origin? {
-        guard let url = URLComponents(string: address) else { return nil }
-        let path = url.percentEncodedPath.split(separator: "/").compactMap { String($0).removingPercentEncoding }
-        guard let last = path.last, path.count <= 2 else { return nil }
-        return .queue(url.queryItems?.first { $0.name == "queue" }?.value ?? last, vhost: path.dropLast().first)
-    }
-}
-
 extension ReadMessage {
     /// Nil if the message shows no failure. Otherwise the first of these that it has:
     ///
     /// 1. The latest death in which a consumer failed: a rejection, or the delivery limit.
-    /// 2. The headers of a framework. Its delayed retries leave deaths by expiry, which are not the failure.
+    /// 2. The origin that a framework has noted. Any publisher can write that.
     /// 3. The latest death.
+    ///
+    /// To expire in a framework's delay queue is no failure.
     package var failure: MessageFailure? {
-        guard let headers = properties.headers else { return nil }
-        let deaths = deaths.filter { $0.queue != nil }
+        let deaths = deaths.filter { death in death.queue.map { !Self.isEndOfDelay(death.reason, in: $0) } == true }
         if let death = deaths.first(where: { $0.reason == "rejected" || $0.reason == "delivery_limit" }) {
-            return MessageFailure(death)
+            return failure(at: death)
         }
-        let origins = Framework.all.compactMap { framework in
-            // An address that cannot be read names no queue, so the message stays.
-            headers[framework.origin]?.text.map { framework.read($0) ?? .queue($0) }
-        }
-        guard origins.isEmpty else {
-            return MessageFailure(
-                reason: MessageFailure.frameworkReason, origins: origins,
-                exchange: headers[Framework.springExchange]?.text,
-                keys: headers[Framework.springKey]?.bytes.map { [$0] } ?? [])
-        }
-        if let death = deaths.first { return MessageFailure(death) }
-        return ["x-last-death-", "x-first-death-"].lazy.compactMap { prefix in
-            headers[prefix + "queue"]?.text.map {
-                MessageFailure(reason: headers[prefix + "reason"]?.text, origins: [.queue($0)])
+        if let noted = notedFailure { return noted }
+        if let death = deaths.first { return failure(at: death) }
+        for prefix in ["x-last-death-", "x-first-death-"] {
+            let reason = text(in: .header(prefix + "reason"))
+            guard let queue = text(in: .header(prefix + "queue")), !Self.isEndOfDelay(reason, in: queue) else {
+                continue
             }
-        }.first
+            return MessageFailure(reason: reason, origins: [.queue(workQueue(for: queue))])
+        }
+        return nil
     }
 
-    /// The first line of the error that an application or a framework has noted in a header.
+    /// The name of the task that a framework's message asks for, such as "shop.process_order".
+    package var task: String? {
+        FrameworkProfile.all.compactMap { text(in: $0.task, of: $0) }.first
+    }
+
+    /// The main line of the error that an application or a framework has noted.
     package var error: String? {
-        let names = ["error", "x-error"] + Framework.all.map(\.error)
-        guard let text = names.lazy.compactMap({ properties.headers?[$0]?.text }).first else { return nil }
+        if let own = text(in: .header("error")) ?? text(in: .header("x-error")) { return Self.firstLine(of: own) }
+        for profile in FrameworkProfile.all {
+            guard let text = text(in: profile.error, of: profile) else { continue }
+            return profile.isTraceback ? Self.exception(inTraceback: text) : Self.firstLine(of: text)
+        }
+        return nil
+    }
+
+    private static func isEndOfDelay(_ reason: String?, in queue: String) -> Bool {
+        (reason ?? "expired") == "expired" && FrameworkProfile.ownsDelayQueue(queue)
+    }
+
+    private func failure(at death: Death) -> MessageFailure {
+        let queue = death.queue ?? ""
+        let origin = workQueue(for: queue)
+        // The route of a scheduled task led to the scheduling queue.
+        guard origin == queue else { return MessageFailure(reason: death.reason, origins: [.queue(origin)]) }
+        return MessageFailure(
+            reason: death.reason, origins: [.queue(queue)], exchange: death.exchange, keys: death.keys)
+    }
+
+    /// The queue itself, or the one for which it holds scheduled tasks. Any application may end a name as a framework does, so
+    /// the body must be that framework's too.
+    private func workQueue(for queue: String) -> String {
+        let isOfFramework = FrameworkProfile.all.compactMap(\.bodyPrefix).contains { body.starts(with: $0.utf8) }
+        return isOfFramework ? FrameworkProfile.workQueue(ofSchedulingQueue: queue) ?? queue : queue
+    }
+
+    private var notedFailure: MessageFailure? {
+        var failure = MessageFailure(reason: MessageFailure.frameworkReason, origins: [])
+        for profile in FrameworkProfile.all {
+            switch profile.origin {
+            case .queue(let field)?:
+                // A body names its queue from the start, so only an error shows that the message has failed.
+                if case .json = field, text(in: profile.error, of: profile) == nil { continue }
+                if let name = text(in: field, of: profile) { failure.origins.append(.queue(workQueue(for: name))) }
+            case .address(let field)?:
+                // An address that cannot be read names no queue, so the message stays.
+                if let address = text(in: field) {
+                    failure.origins.append(.queue(atAddress: address) ?? .queue(address))
+                }
+            case .route(let exchange, let key)?:
+                guard let name = text(in: exchange) else { continue }
+                failure.origins.append(.routed)
+                failure.exchange = name
+                if case .header(let header) = key {
+                    failure.keys = properties.headers?[header]?.bytes.map { [$0] } ?? []
+                }
+            case nil: break
+            }
+        }
+        return failure.origins.isEmpty ? nil : failure
+    }
+
+    private func text(in field: FrameworkProfile.Field?, of profile: FrameworkProfile? = nil) -> String? {
+        switch field {
+        case .header(let name)?: return properties.headers?[name]?.text
+        case .json(let keys)?:
+            guard let prefix = profile?.bodyPrefix, body.starts(with: prefix.utf8) else { return nil }
+            // A body that is cut or is no JSON has no such field.
+            let document = try? JSONDecoder().decode(JSONValue.self, from: Data(body))
+            return keys.reduce(document) { value, key in
+                if case .object(let fields)? = value { fields[key] } else { nil }
+            }?.stringValue
+        case nil: return nil
+        }
+    }
+
+    private static func firstLine(of text: String) -> String {
         let line = text.prefix { !$0.isNewline }
         // Rebus begins with a count and a time, which would put each message into a group of its own.
         guard line.contains(" unhandled exception"), let type = line.firstRange(of: /[\w.]+Exception:/) else {
@@ -102,11 +141,22 @@ extension ReadMessage {
         }
         return String(line[type.lowerBound...])
     }
+
+    /// Python indents the frames of a traceback, and writes the exception after the last of them.
+    private static func exception(inTraceback text: String) -> String {
+        let lines = text.split(whereSeparator: \.isNewline)
+        let afterFrames = lines.lastIndex { $0.hasPrefix("  ") }.map { $0 + 1 } ?? 0
+        return String(lines.dropFirst(afterFrames).first ?? lines.last ?? "")
+    }
 }
 
-extension MessageFailure {
-    fileprivate init(_ death: ReadMessage.Death) {
-        self.init(
-            reason: death.reason, origins: [.queue(death.queue ?? "")], exchange: death.exchange, keys: death.keys)
+extension MessageFailure.Origin {
+    /// Reads `rabbitmq://host/vhost/name` or `rabbitmq://host/name`. The name is that of the endpoint's exchange, and
+    /// also of its queue unless the parameter `queue` names another.
+    fileprivate static func queue(atAddress address: String) -> Self? {
+        guard let url = URLComponents(string: address) else { return nil }
+        let path = url.percentEncodedPath.split(separator: "/").compactMap { String($0).removingPercentEncoding }
+        guard let last = path.last, path.count <= 2 else { return nil }
+        return .queue(url.queryItems?.first { $0.name == "queue" }?.value ?? last, vhost: path.dropLast().first)
     }
 }

@@ -250,6 +250,32 @@ struct SendingBackTests {
         #expect(origin([("expired", "delay-level-03")], ["NServiceBus.FailedQ": .string("Sales")]) == "Sales")
         #expect(origin([("maxlen", "b"), ("expired", "a")]) == "b")
         #expect(origin([], Self.spring) == "shop/order.paid" && origin([]) == nil)
+        #expect(
+            origin([("expired", "delay_messages__1000_retry")]) == nil
+                && origin([("expired", "celery_delayed_0")]) == nil)
+        #expect(origin([("rejected", "default.DQ")]) == "default.DQ", "the body is not Dramatiq's")
+        #expect(origin([("maxlen", "delay_exports")]) == "delay_exports")
+    }
+
+    // The body has the fields that Dramatiq 2.2.1 writes, in their order.
+    @Test("a failed task of Dramatiq or Celery names its task, and its error where it has one")
+    func tasks() {
+        func dramatiq(_ options: String) -> ReadMessage {
+            let body =
+                #"{"queue_name":"default.DQ","actor_name":"process_order","args":[4],"kwargs":{},"options":{\#(options)}}"#
+            return ReadMessage(exchange: "", key: [], body: Array(body.utf8), receivedAt: 0)
+        }
+        let traceback =
+            #"Traceback (most recent call last):\n  File \"job.py\", line 9\n    raise error\nOSError: no database\nretry later\n"#
+        let failed = dramatiq(#""retries":2,"traceback":"\#(traceback)""#)
+        #expect(failed.task == "process_order" && failed.error == "OSError: no database")
+        #expect(failed.failure?.originName == "default")
+        #expect(dramatiq(#""eta":1"#).failure == nil, "a task that was only scheduled has not failed")
+        #expect(dramatiq(#""cut"#).task == nil)
+
+        var celery = ReadMessage(exchange: "", key: [], body: Array("[[4], {}, {}]".utf8), receivedAt: 0)
+        celery.properties.headers = ["task": .string("shop.process_order")]
+        #expect(celery.task == "shop.process_order" && celery.error == nil)
     }
 
     @Test(

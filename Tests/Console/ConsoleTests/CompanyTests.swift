@@ -97,7 +97,7 @@ struct CompanyTests {
 
     @Test("a backlog says when it will be full or empty")
     func outlook() throws {
-        let texts = try Company.console(Size(columns: 130, rows: 36), .queues).texts
+        let texts = try Company.console(usual, .queues).texts
         #expect(texts.contains { $0.contains("invoice-generation") && $0.contains("+4800 full in 65s") })
         #expect(texts.contains { $0.contains("tax-report-export") && $0.contains("-120 empty in 14m") })
     }

@@ -213,10 +213,10 @@ func tree() throws {
     let tree = state.lines[3...].prefix { !$0.hasPrefix("╰") }.map { $0.drop { $0 == " " || $0 == ">" } }
     #expect(
         tree.prefix(6).joined(separator: "\n") == """
-            audit (fanout)  gets 12/s
+            audit (direct)  gets 12/s
             ├─ → queue audit.tx  gets 88/s
             └─ → orders (topic)  gets 820/s
-            ├─ # → audit (fanout)  gets 12/s ↺
+            ├─ # → audit (direct)  gets 12/s ↺
             └─ *.eu.# → queue orders.eu  gets 820/s
 
             """)

@@ -79,7 +79,7 @@ struct Examiner {
             .connections(monitor.connections.value?.items ?? []),
             .consumers(consumers), .channels(channels), .limits(vhosts: [], users: []), .shovels([]),
             .federationLinks([]),
-            .streamReaders([]), .streamPublishers([]),
+            .streamReaders([]), .streamPublishers([]), .logins([]), .certificates([]),
         ]
     }
 }

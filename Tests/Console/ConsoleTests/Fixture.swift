@@ -60,7 +60,7 @@ enum Fixture {
 
     static func queues(step: Int) -> [QueueInfo] {
         [
-            queue("invoices", "quorum", ready: 27_800 + step * 50, unacked: 50, rates: (310, 190, 190), consumers: 1),
+            queue("invoices", "quorum", ready: 21_200 + step * 600, unacked: 50, rates: (310, 190, 190), consumers: 1),
             queue("orders.eu", "quorum", ready: 1_900 + step % 3, unacked: 96, rates: (820, 818, 818), consumers: 3),
             queue("orders.us", "quorum", ready: 640 - step % 2, unacked: 41, rates: (610, 612, 611), consumers: 3),
             stalled(ready: 91 + step * 10),

@@ -15,16 +15,16 @@ func listAt80() throws {
              mq.example:15672  RabbitMQ 3.10.8  vhost:all  nodes 3/3   ▲ 2 warnings  ● live
              1 Overview  2[Queues] 3 Exchanges  4 Connections  6 Nodes  7 Failover  o More
             ╭─ 9 queues ──────────────────────────────────────── ready 31.2k  unacked 212 ─╮
-            │ NAME                            READY▼ NET/min  UNACKED   IN/s  OUT/s   CONS │
-            │ invoices                         28.4k    +600       50    310    190      1 │
-            │ orders.eu                         1900       0       96    820    818      3 │
-            │ orders.us                          640       0       41    610    612      3 │
-            │>payments                           211    +120   10/10!    2.0      0      1 │
-            │ orders.eu.de.retail.dead-letter     57       0        0      0      0      0 │
-            │ audit.tx                            12       0        3     88     88      1 │
-            │ mail                                 4       0       12    240    239      1 │
-            │ amq.gen-7fQ2cXyTz0Lk3vB9wA           0       0        0      0      0      1 │
-            │ reports                              –       –        –      –      –      – │
+            │ NAME                            READY▼ NET/min  UNACKED  IN/s   OUT/s   CONS │
+            │ invoices                         28.4k   +7200       50   310     190      1 │
+            │ orders.eu                         1900       0       96   820     818      3 │
+            │ orders.us                          640       0       41   610     612      3 │
+            │>payments                           211    +120   10/10!   2.0       0      1 │
+            │ orders.eu.de.retail.dead-letter     57       0        0     0       0      0 │
+            │ audit.tx                            12       0        3    88      88      1 │
+            │ mail                                 4       0       12   240     239      1 │
+            │ amq.gen-7fQ2cXyTz0Lk3vB9wA           0       0        0     0       0      1 │
+            │ reports                              –       –        –     –       –      – │
             ╰──────────────────────────────────────────────────────────────────────────────╯
             ╭─ payments ───────────────────────────────────────────────────────────────────╮
             │ payments: no ack for 4m from 10.0.4.17:50112, which holds 10 messages; 211   │

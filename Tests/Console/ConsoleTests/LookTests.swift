@@ -85,7 +85,7 @@ import Testing
     func preview() throws {
         let lines = try Fixture.console(columns: 200, rows: 55).lines
         #expect(lines[14].hasPrefix("╭─ invoices ─") && lines[15].hasPrefix(" invoices: "))
-        #expect(lines.contains { $0.hasPrefix("╭─ Backlog 1m ─") } && lines.contains { $0.contains(/^ 278\d\d ⣀/) })
+        #expect(lines.contains { $0.hasPrefix("╭─ Backlog 1m ─") } && lines.contains { $0.contains(/^ 21\d\d\d ⣀/) })
     }
 
     @Test(

@@ -52,7 +52,7 @@ extension Fixture {
         orders.arguments = ["alternate-exchange": "orders.unroute"]
         return [
             exchange("", "direct", (240, 240)), exchange("amq.topic", "topic", nil),
-            exchange("audit", "fanout", (12, 0)),
+            exchange("audit", "direct", (12, 0)),
             orders, exchange("orders.unroute", "fanout", (0, 0)),
         ]
     }()

@@ -41,7 +41,7 @@ func exchangesAt80() throws {
             EXCHANGE▲ TYPE FEATURES ALTERNATE IN/s OUT/s IN
             (default) direct D 240 240 14.4k
             amq.topic topic D – – –
-            >audit fanout D 12 0 720
+            >audit direct D 12 0 720
             orders topic D AE orders.unroute 820 1640 49.2k
             """)
     #expect(state.lines.contains { $0.hasPrefix(" audit: drops 12/s as unroutable: it has no binding") })

@@ -308,7 +308,9 @@ def test_save_restore_move_and_purge_are_killed_and_lose_nothing(place, new_plac
             if is_last:
                 console.expect("u brings them back")
                 assert place.ready("second") == 0
-                console.press("u", "y")
+                console.press("u")
+                console.expect("back?")
+                console.press("", "y")
                 console.expect("messages restored")
             else:
                 eventually(lambda: console.press("", wait=0.01) is not None and size(*copies.glob("*/*")) >= goal, "a copy")

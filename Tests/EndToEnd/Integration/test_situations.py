@@ -12,7 +12,7 @@ import time
 
 import pytest
 
-from brokers import HERE, run, tethered
+from brokers import HERE, output, run, tethered
 from situations.score import alarms_about
 
 pytestmark = pytest.mark.long
@@ -31,6 +31,15 @@ KINDS = {
     "dead_letters_held_back": "dead-letters-kept-back", "policy_displaced": "no-consumer",
     "low_priority_starves": "slow-consumers", "full_queue_nacks_fan_out": "no-consumer",
     "transaction_left_open": "open-transaction", "reply_queue_leak": "queue-leak",
+    "single_active_consumer_timed_out": "no-consumer", "long_job_misses_heartbeats": "missed-heartbeats",
+    "short_job_misses_heartbeats": "missed-heartbeats", "old_password": "logins-refused", "binding_lost": "lost-binding",
+    "queue_expires_before_retry": "queue-expires", "dead_letter_queue_full": "dead-letters-kept-back",
+    "celery_pool_waits": "stuck-consumer", "celery_wrong_queue": "no-consumer", "celery_job_comes_back": "redelivery-loop",
+    "celery_results_unread": "no-consumer", "dramatiq_retries_used_up": "dead-letters-arriving",
+    "dramatiq_database_down": "endless-retries", "faststream_handler_raises": "dead-letters-lost",
+    "faststream_handlers_wait": "stuck-consumer", "fedora_restart_loop": "redelivery-loop", "rstream_reader_waits": "stream-lag",
+    # It is healthy, but the API shows the same as for a wrong routing key. The warning says that it may be intended.
+    "fedora_unwanted_topics": "unroutable",
 }
 PLUGINS = "prometheus mqtt stream stream_management shovel shovel_management federation federation_management".split()
 # The diagnosis reads none of these, and they change with every sample.
@@ -38,15 +47,15 @@ UNUSED = {"memory", "recv_oct", "capabilities", "information", "platform", "mess
 
 
 @contextlib.contextmanager
-def applications(broker, folder, programs):
-    """Runs programs with their arguments, and gives the expectations of them all."""
+def applications(broker, folder, programs, python=sys.executable):
+    """Runs programs of `situations` with their arguments, and gives the expectations of them all."""
     with contextlib.ExitStack() as stack:
         situations = []
         for program, arguments in programs.items():
-            file = folder / f"{program}.json"
-            command = [sys.executable, HERE / f"situations/{program}.py", broker.ports["amqp"][0], broker.ports["http"][0]]
+            file = folder / f"{os.path.basename(program)}.json"
+            command = [python, HERE / f"situations/{program}.py", broker.ports["amqp"][0], broker.ports["http"][0]]
             process = stack.enter_context(subprocess.Popen(
-                tethered([*command, "--expect", file, *arguments], {"PYTHONPATH": os.pathsep.join(sys.path)}),
+                tethered([*command, "--expect", file, *arguments], {"PYTHONPATH": os.pathsep.join(sys.path)} if python == sys.executable else {}),
                 stdout=subprocess.PIPE, text=True))
             stack.callback(process.terminate)
             assert process.stdout.readline() == "ready\n"
@@ -54,38 +63,59 @@ def applications(broker, folder, programs):
         yield situations
 
 
-def compact(value):
+def compact(value, unused=UNUSED):
     if isinstance(value, list):
-        return [compact(item) for item in value]
+        return [compact(item, unused) for item in value]
     if not isinstance(value, dict):
         return round(value, 2) if isinstance(value, float) else value
     rates = {key for key, item in value.items() if isinstance(item, dict) and list(item) == ["rate"]}
-    unused = UNUSED | rates - {"publish_details", "ack_details", "connection_created_details"}
-    return {key: compact(item) for key, item in value.items() if key not in unused}
+    dropped = unused | rates - {"publish_details", "ack_details", "connection_created_details"}
+    return {key: compact(item, unused) for key, item in value.items() if key not in dropped}
 
 
-def save(name, situations, readings):
+def thinned(steps, every):
+    """Keeps of each list one reading in so many seconds, and as few evaluations, but always the last one."""
+    kept_at = {}
+    for step in steps:
+        (verb, fields), = step.items()
+        (kind, content), = fields["_0"].items() if verb == "record" else [(verb, {})]
+        is_repeated = verb == "evaluate" or isinstance(content.get("_0"), list) and kind != "overdue" or kind == "overview"
+        if not is_repeated or fields["at"] - kept_at.get(kind, -every) >= every or step is steps[-1]:
+            kept_at[kind] = fields.get("at")
+            yield step
+
+
+def save(name, expected, readings, every=0, unused=UNUSED):
     """The first line has the expectations, and each other line one step of the diagnosis."""
-    expected = [{"name": each["name"], "kind": KINDS.get(each["name"]), "objects": each["objects"]} for each in situations]
-    steps = [compact(json.loads(line)) for line in readings.read_text().splitlines()]
+    if not os.environ.get("WARREN_UPDATE_RECORDINGS"):
+        return
+    steps = [compact(step, unused) for step in thinned([json.loads(line) for line in readings.read_text().splitlines()], every)]
     text = "".join(json.dumps(line, sort_keys=True, separators=(",", ":")) + "\n" for line in [expected, *steps])
     (HERE.parents[1] / f"Insight/DiagnosisTests/Recordings/{name}.jsonl.gz").write_bytes(gzip.compress(text.encode(), mtime=0))
 
 
-def check(name, binary, broker, folder, programs, after, seconds):
-    readings = folder / "readings"
+def observe(binary, broker, readings, seconds):
+    """The problems that a check finds. It writes what it has read to a file."""
     readings.touch()
-    with applications(broker, folder, programs) as situations:
-        time.sleep(after)
-        done = run(
-            binary, "check", broker.url(), "--for", seconds, "--format", "json", "--readings", readings, seconds=seconds + 60,
-            env={**os.environ, "XDG_CONFIG_HOME": str(folder), "XDG_STATE_HOME": str(folder)})
-    assert done.returncode == 1, done
-    problems = json.loads(done.stdout)["problems"]
+    home = str(readings.parent)
+    done = run(
+        binary, "check", broker.url(), "--for", seconds, "--format", "json", "--readings", readings, seconds=seconds + 90,
+        env={**os.environ, "XDG_CONFIG_HOME": home, "XDG_STATE_HOME": home})
+    assert done.returncode in (0, 1), done
+    return json.loads(done.stdout)["problems"]
+
+
+def judge(name, situations, problems, readings, every=0):
+    save(name, [{"name": each["name"], "kind": KINDS.get(each["name"]), "objects": each["objects"]} for each in situations], readings, every)
     found = {each["name"]: [alarm["kind"] for alarm in alarms_about(each, problems)] for each in situations}
     assert found == {name: [KINDS[name]] if name in KINDS else [] for name in found}
-    if os.environ.get("WARREN_UPDATE_RECORDINGS"):
-        save(name, situations, readings)
+
+
+def check(name, binary, broker, folder, programs, after, seconds, every=0):
+    with applications(broker, folder, programs) as situations:
+        time.sleep(after)
+        problems = observe(binary, broker, folder / "readings", seconds)
+    judge(name, situations, problems, folder / "readings", every)
 
 
 @pytest.mark.parametrize("release", ["3.13", "4.3"], indirect=True)
@@ -101,3 +131,19 @@ def test_on_warren_which_keeps_no_samples_a_check_of_five_minutes_does_the_same(
     # Warren has no consumer timeout.
     programs = {"company": [], "situations": ["--without", "consumer_timeout_near"]}
     check("warren", binary, new_warren("--ephemeral").start(), tmp_path, programs, after=0, seconds=300)
+
+
+def test_a_console_that_was_open_all_along_names_the_trouble_from_bug_reports(binary, new_rabbitmq, tmp_path):
+    check("reports", binary, new_rabbitmq("4.3").start(), tmp_path, {"reports": []}, after=0, seconds=260, every=9)
+
+
+def test_a_plain_check_tells_trouble_from_health_on_real_frameworks(binary, new_rabbitmq, tmp_path):
+    """Symfony Messenger takes part if its Debian packages are installed: see frameworks/run.py."""
+    environment = HERE.parents[2] / ".build/python-frameworks"
+    output(sys.executable, "-m", "venv", environment)
+    output(environment / "bin/pip", "install", "--quiet", "-r", HERE / "frameworks/requirements.txt", seconds=900)
+    broker = new_rabbitmq("4.3", "--plugins", "rabbitmq_stream,rabbitmq_stream_management").start()
+    with applications(broker, tmp_path, {"../frameworks/run": []}, python=environment / "bin/python") as situations:
+        time.sleep(300)
+        problems = observe(binary, broker, tmp_path / "readings", seconds=16)
+    judge("frameworks", situations, problems, tmp_path / "readings")

@@ -15,11 +15,11 @@ struct TwinTests {
     private static let releases = (ProcessInfo.processInfo.environment["WARREN_AUDIT_RABBITMQ"] ?? "")
         .split(separator: " ").compactMap { RabbitMQRelease(rawValue: String($0)) }
 
-    @Test("every rule has twins, except those that need a plugin and are tested in SideEffectTests")
+    @Test("every rule has twins, except those that need a plugin or RabbitMQ 4.3 and are tested on recorded settings")
     func areComplete() {
         #expect(
             Set(Rule.allCases).subtracting(RuleFixture.all.map(\.rule)) == [
-                .shovelWithoutTarget, .forwardingUnconfirmed, .backlogDeleted,
+                .shovelWithoutTarget, .forwardingUnconfirmed, .backlogDeleted, .retryOutlivesMessage,
             ])
     }
 

@@ -192,6 +192,19 @@ struct UpgradeTests {
         #expect(try checklist(broker, to: "4.3").found == ["topic-wildcards a"])
     }
 
+    @Test("on 4.3 the audit names a retry that cannot happen, and the priority of what a full quorum queue drops")
+    func settingsAgainstEachOther() throws {
+        func loss(_ rule: Rule, _ arguments: String, on version: String = "4.3.6") throws -> String? {
+            let queues = #"[{"vhost":"/","name":"q","type":"quorum","arguments":{\#(arguments)}}]"#
+            return AuditReport(try survey([version], queues: queues)).findings.first { $0.rule == rule }?.loss
+        }
+        let retries = #""x-delayed-retry-type":"all","x-delayed-retry-min":30000,"x-message-ttl":"#
+        #expect(try loss(.retryOutlivesMessage, retries + "10000")?.hasPrefix("No retry can happen") == true)
+        #expect(try loss(.retryOutlivesMessage, retries + "90000") == nil)
+        #expect(try loss(.dropHead, #""x-max-length":3"#)?.contains("the most urgent") == true)
+        #expect(try loss(.dropHead, #""x-max-length":3"#, on: "4.2.5")?.contains("the most urgent") == false)
+    }
+
     @Test("where a losing policy sets a dead-letter exchange, the audit and the checklist name the conflict")
     func conflict() throws {
         let policies = [

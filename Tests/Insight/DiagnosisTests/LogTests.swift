@@ -44,7 +44,10 @@ import WarrenManagementModel
         #expect(
             try Watch(minutes: 1) { $0.nodes = [NodeReport(NodeInfo(name: "mq"), state: .running)] }.verdict.notChecked
                 == [.alarmsUnknown])
-        #expect(try Watch(minutes: 1, stuck).verdict.notChecked == [.observedBriefly(["/": 1])])
+        #expect(
+            try Watch(minutes: 1, stuck).verdict.notChecked == [
+                .observedBriefly(["/": 1], ids: [QueueID(vhost: "/", name: "payments")])
+            ])
     }
 
     @Test("the messages of an AMQP 1.0 link are counted by the link, and dead letters are not counted")
@@ -108,6 +111,83 @@ import WarrenManagementModel
         #expect(watch.raised.isEmpty)
     }
 
+    @Test("deliveries that a stopped node takes out of the counters are no loss")
+    func stoppedNode() throws {
+        let watch = try Watch(minutes: 6) {
+            let uncounted = min(max(0, $0.time - 120), 40) * 9
+            $0.nodes.append(NodeReport(Scene.node("mq-2"), state: $0.time < 120 ? .running : .stopped))
+            $0.consumed(
+                "mail", ["x-message-ttl": 5_000], ready: 40, unacked: 1, acked: $0.time * 9 - uncounted,
+                unread: uncounted)
+        }
+        #expect(watch.raised == ["warning node-down mq-2"])
+    }
+
+    @Test("what an uncounted consumer took before Warren began to watch is no loss")
+    func earlierConsumer() throws {
+        var diagnosis = Watch().diagnosis
+        var scene = Scene(time: 0)
+        scene.queue("bags", ready: 50, unread: 3_000)
+        let readings = try scene.allReadings()
+        let past = KeptCounters(figures: [
+            "publish": (0..<60).map { 3_025 - 50 * $0 }, "messages_ready": Array(repeating: 25, count: 60),
+        ])
+        for reading in readings { diagnosis.record(reading, at: 0) }
+        for case .queues(let list) in readings { diagnosis.record(.queue(list[0], past: past), at: 0) }
+        diagnosis.evaluate(at: 0)
+        #expect(Set(diagnosis.log.open.map(\.kind)).isDisjoint(with: [.messagesExpire, .messagesDisappear]))
+        #expect(diagnosis.requests.isEmpty, "the past has been read")
+    }
+
+    @Test("a symptom lasts while its consumer reconnects, and says so if no cause fits")
+    func reconnection() throws {
+        var watch = try Watch(minutes: 3) { $0.consumed("render", ready: 4, unacked: 1, prefetch: 1) }
+        for _ in 0..<3 {
+            try watch.pass(10) { $0.queue("render", ready: 5, returned: 1) }
+            #expect(watch.alarms.count == 1)
+        }
+        #expect(
+            watch.verdict.alarms.map(\.problem.summary) == [
+                "no message has been finished for 3m: 5 ready; the cause is unknown"
+            ])
+        try watch.pass(30) { $0.consumed("render", ready: 4, unacked: 1, redelivered: 1, prefetch: 1) }
+        #expect(watch.alarms == ["warning work-waits render"])
+        try watch.pass(40) { $0.consumed("render", acked: 5, redelivered: 1) }
+        #expect(watch.alarms.isEmpty)
+    }
+
+    @Test("each exchange that drops messages is a problem of its own, so that muting one hides no other")
+    func twoExchanges() throws {
+        let watch = try Watch(minutes: 2) {
+            $0.exchange("metrics", in: $0.time * 10)
+            $0.exchange("orders", in: $0.time)
+            $0.vhostCounts = ["drop_unroutable": $0.time * 11]
+        }
+        #expect(watch.alarms == ["critical unroutable metrics", "critical unroutable orders"])
+    }
+
+    @Test("during an alarm its cause is listed under it, and no remedy purges queues that hold little")
+    func alarm() throws {
+        let watch = try Watch(minutes: 1) { scene in
+            scene.nodes = [NodeReport(Scene.node("mq-1", hasAlarm: true), state: .running)]
+            scene.use(memory: 1_010)
+            scene.queue("orders", ready: 5_000, more: ["node": "mq-1", "memory": 1_048_576])
+            scene.connection("import", more: ["state": "blocked", "recv_oct": .integer(800 << 20)])
+            scene.channel("import", [:], more: ["node": "mq-1", "messages_uncommitted": 900])
+        }
+        let line = try #require(watch.verdict.alarms.first)
+        #expect(
+            line.effects.map(\.summary) == [
+                "memory is at 101% of its limit: the open transaction of import holds about 800M"
+            ])
+        #expect(line.problem.cause.evidence.last == "It blocks 1 connection: import.")
+        #expect(line.remedies.first?.text.hasSuffix("That loses nothing.") == true)
+        #expect(
+            line.remedies.filter { $0.text.contains("purg") }.map(\.text) == [
+                "Queues hold only 1.0M, so purging will not help."
+            ])
+    }
+
     @Test("no figure that a broker can send traps", arguments: [Int.max, .min, -1])
     func extremes(figure: Int) throws {
         let watch = try Watch(minutes: 3) { scene in
@@ -121,7 +201,15 @@ import WarrenManagementModel
             ].map { ($0, count) }
             scene.queue("odd", arguments, more: Fields(uniqueKeysWithValues: levels + [("message_stats", stats)]))
             scene.consumer("worker", of: "odd", prefetch: figure)
-            scene.connection("odd", more: ["channels": count, "channel_max": count, "connected_at": count])
+            scene.connection(
+                "odd", more: ["channels": count, "channel_max": count, "connected_at": count, "timeout": count])
+            let gauges = ["mem_used", "mem_limit", "disk_free", "disk_free_limit", "fd_used", "fd_total", "uptime"].map
+            { ($0, count) }
+            let node = try NodeInfo(fields: Fields(uniqueKeysWithValues: gauges + [("name", "mq-1")]))
+            scene.readings = [
+                .resources([NodeResources(node)]),
+                .logins([RefusedLogins(node: "mq-1", protocol: "http", count: figure)]),
+            ]
         }
         #expect(try JSONEncoder().encode(watch.diagnosis.log).count > 0)
     }

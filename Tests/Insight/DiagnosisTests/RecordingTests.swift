@@ -1,7 +1,7 @@
 import Foundation
 import Testing
-import WarrenDiagnosis
 
+@testable import WarrenDiagnosis
 @testable import WarrenRecording
 
 /// What a diagnosis must say of one application. `Tests/EndToEnd/Integration/test_situations.py` writes the recordings.
@@ -9,13 +9,13 @@ private struct Expectation: Decodable {
     struct Object: Decodable {
         let type, vhost, name: String
 
-        /// A type or a name may end in `*`.
+        /// A type, a virtual host or a name may have `*` for any characters.
         func matches(_ object: BrokerObject) -> Bool {
             func fits(_ pattern: String, _ text: String) -> Bool {
-                pattern.hasSuffix("*") ? text.hasPrefix(pattern.dropLast()) : text == pattern
+                fnmatch(pattern, text, 0) == 0
             }
             return fits(type, object.type.rawValue) && fits(name, object.name)
-                && (["vhost", "user"].contains(type) || vhost == object.vhost)
+                && (["vhost", "user", "broker"].contains(type) || fits(vhost, object.vhost))
         }
     }
 
@@ -39,16 +39,17 @@ private func lines(ofRecording name: String) throws -> [Data] {
     return lines
 }
 
-@Test(
-    "on a recorded broker each trouble gets its cause, and no healthy application raises an alarm at any time",
-    arguments: ["rabbitmq-4.3", "rabbitmq-3.13", "warren"])
-func recording(name: String) throws {
+/// Replays a recording, and checks after each evaluation that no healthy application has an alarm.
+private func replay(_ name: String, findsCauses: Bool = true) throws -> (expectations: [Expectation], verdict: Verdict)
+{
     let lines = try lines(ofRecording: name)
     let expectations = try JSONDecoder().decode([Expectation].self, from: try #require(lines.first))
     var diagnosis = Diagnosis()
     for line in lines.dropFirst() {
         switch try JSONDecoder().decode(DiagnosisStep.self, from: line) {
-        case .begin(let wallClock): diagnosis = Diagnosis(wallClock: wallClock)
+        case .begin(let wallClock):
+            diagnosis = Diagnosis(wallClock: wallClock)
+            diagnosis.findsCauses = findsCauses
         case .record(let reading, let time): diagnosis.record(reading, at: time)
         case .evaluate(let time):
             diagnosis.evaluate(at: time)
@@ -58,10 +59,36 @@ func recording(name: String) throws {
             }
         }
     }
-    let verdict = Verdict(diagnosis.log)
+    return (expectations, Verdict(diagnosis.log))
+}
+
+private let recordings = ["rabbitmq-4.3", "rabbitmq-3.13", "warren", "frameworks", "reports"] + resourceRecordings
+
+/// Each has one application on a node of its own. `test_resources.py` writes them.
+private let resourceRecordings = [
+    "transaction-fills-memory", "slow-reader-fills-memory", "log-fills-disk", "stream-without-retention",
+    "descriptors-run-out", "polling-without-pause", "log-sawtooth", "stream-with-retention",
+]
+
+@Test(
+    "on a recorded broker each trouble gets its cause, and no healthy application raises an alarm at any time",
+    arguments: recordings)
+func recording(name: String) throws {
+    let (expectations, verdict) = try replay(name)
     for each in expectations { #expect(each.kinds(in: verdict) == each.kind.map { [$0] } ?? [], "\(each.name)") }
     // Operators disagree about a trickle of dead letters, so the applications that have one expect nothing.
     #expect(
         verdict.alarms.count { $0.problem.kind != .deadLettersArriving }
             == expectations.count { ![nil, .deadLettersArriving].contains($0.kind) })
+}
+
+@Test(
+    "on a recorded broker the symptoms alone name four in five troubled applications, and no healthy one",
+    arguments: recordings.filter { $0 != "warren" })
+func recordedSymptoms(name: String) throws {
+    let (expectations, verdict) = try replay(name, findsCauses: false)
+    let troubled = expectations.filter { $0.kind != nil }
+    let missed = troubled.filter { $0.kinds(in: verdict).isEmpty }
+    #expect(missed.count * 5 <= troubled.count, "\(missed.map(\.name))")
+    #expect(verdict.alarms.flatMap(\.problems).allSatisfy { $0.kind.rule.layer != .cause })
 }

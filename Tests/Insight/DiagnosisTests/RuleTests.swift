@@ -21,7 +21,11 @@ struct Situation: Sendable, CustomTestStringConvertible {
         )
     }
 
-    func watch() throws -> Watch { try Watch(minutes: minutes, version: version) { try build(&$0, $0.time) } }
+    func watch(findsCauses: Bool = true) throws -> Watch {
+        var watch = Watch(version: version, findsCauses: findsCauses)
+        try watch.pass(minutes * 60) { try build(&$0, $0.time) }
+        return watch
+    }
 }
 
 private func deadLetters(to queue: String) -> Fields {
@@ -87,6 +91,37 @@ private let consumers: [Situation] = [
     Situation("a Celery worker hangs while tasks wait", "warning stuck-consumer celery", minutes: 10) {
         $0.consumed("celery", ready: $1 * 2, unacked: 4, prefetch: 4)
     },
+    Situation("a Celery worker hangs, and is found within three minutes", "warning stuck-consumer celery", minutes: 3) {
+        $0.consumed("celery", ready: $1 * 2, unacked: 4, acked: 90, prefetch: 4)
+    },
+    Situation("the first jobs take twelve minutes, side by side", minutes: 15) {
+        let done = max(0, $1 - 720) / 30
+        $0.consumed("lab", unacked: 1 + $1 / 30 - done, acked: done, prefetch: 200)
+    },
+    Situation(
+        "a consumer gets nothing, and no cause fits", "warning work-waits orders",
+        saying: "no message has been finished for"
+    ) {
+        $0.consumed("orders", ready: $1 * 2, acked: 40)
+    },
+    Situation(
+        "the only single active consumer has timed out", "warning no-consumer one",
+        saying: "none of its consumers is active"
+    ) {
+        $0.queue("one", ready: 1 + $1 * 2)
+        $0.consumer("worker", of: "one", more: ["active": false])
+    },
+    Situation("a job outlasts the heartbeat", "warning missed-heartbeats render", saying: "heartbeat of 5s") {
+        let attempt = $1 / 30
+        let isConnected = $1 % 30 < 20
+        $0.queue(
+            "render", ready: isConnected ? 4 : 5, unacked: isConnected ? 1 : 0, redelivered: attempt,
+            returned: isConnected ? 0 : 1)
+        guard isConnected else { return }
+        $0.consumer(
+            "worker \(attempt)", of: "render", prefetch: 1, unacked: 1,
+            connection: ["timeout": 5, "connected_at": .integer(attempt * 30_000)])
+    },
     Situation("Celery holds tasks that are due later") { scene, _ in
         scene.consumed("celery", unacked: 40, acked: 7, prefetch: 0)
     },
@@ -98,6 +133,15 @@ private let consumers: [Situation] = [
     },
     Situation("a poison message circles beside healthy ones", "warning redelivery-loop payments") {
         $0.consumed("payments", unacked: 1, acked: $1 * 2, redelivered: $1 * 40)
+    },
+    Situation(
+        "one job ends its process every few seconds, while the others are done at once",
+        "warning redelivery-loop images"
+    ) {
+        $0.consumed("images", unacked: $1 % 70 == 0 ? 2 : 1, acked: $1, redelivered: $1 / 4)
+    },
+    Situation("a quarter of the messages fail once, and some are always in flight") {
+        $0.consumed("images", unacked: 1 + $1 / 10 % 3, acked: $1, redelivered: $1 / 4)
     },
     Situation("some messages fail once and then succeed") {
         $0.consumed("payments", unacked: 1, acked: $1 * 10, redelivered: $1)
@@ -138,6 +182,10 @@ private let consumers: [Situation] = [
         "a job is close to the consumer timeout", "warning consumer-timeout reports", saying: "about to exceed",
         minutes: 2
     ) { scene, _ in
+        scene.consumed("reports", ["x-queue-type": "quorum", "x-consumer-timeout": 100_000], unacked: 1, prefetch: 1)
+    },
+    Situation("a classic queue on 4.3 ignores the consumer timeout", "warning stuck-consumer reports", minutes: 2) {
+        scene, _ in
         scene.consumed("reports", ["x-consumer-timeout": 100_000], unacked: 1, prefetch: 1)
     },
     Situation("a link has used up its credit", "warning no-credit claims") {
@@ -170,6 +218,41 @@ private let losses: [Situation] = [
         $0.queue("partner", ["x-max-length": 500, "x-overflow": "reject-publish"], ready: 500, unread: $1 * 8)
         $0.consumed("orders", acked: $1 * 8)
         $0.exchange("shop", to: ["partner", "orders"])
+    },
+    Situation(
+        "a full quorum queue has only messages of low priority left", "critical queue-full alerts",
+        saying: "drops its most urgent"
+    ) {
+        $0.queue(
+            "alerts", ["x-max-length": 3], ready: 3, unacked: 1, acked: $1, unread: $1 * 2,
+            more: ["messages_by_priority": .object(["1": 3])])
+        $0.consumer("pager", of: "alerts", unacked: 1, acked: $1)
+    },
+    Situation(
+        "a full queue with priorities drops its most urgent messages", "critical queue-full alerts",
+        saying: "drops its most urgent"
+    ) {
+        $0.queue("alerts", ["x-max-length": 3, "x-max-priority": 9], ready: 3, unacked: 1, acked: $1, unread: $1 * 2)
+        $0.consumer("pager", of: "alerts", unacked: 1, acked: $1)
+    },
+    Situation(
+        "messages leave a queue without a TTL", "warning messages-disappear mail",
+        saying: "leave it without being delivered"
+    ) {
+        $0.consumed("mail", ready: 300, unacked: 1, acked: $1 * 5, unread: $1 * 5)
+    },
+    Situation("a TTL of a day does not explain a backlog of a minute", "warning messages-disappear mail") {
+        $0.consumed("mail", ["x-message-ttl": 86_400_000], ready: 300, unacked: 1, acked: $1 * 5, unread: $1 * 5)
+    },
+    Situation("messages that a monitor gets and puts back are not rejected", "warning slow-consumers inbox") {
+        $0.queue("inbox", ready: 1 + $1 * 2, returned: $1 * 2)
+    },
+    Situation(
+        "a delay queue expires before its messages", "warning queue-expires wait",
+        saying: "will expire with 8 delayed messages", minutes: 3
+    ) { scene, _ in
+        scene.queue("wait", delay(900, to: "jobs").merging(["x-expires": 240_000]) { $1 }, ready: 8)
+        scene.consumed("jobs")
     },
     Situation("a purge is no loss") {
         $0.consumed(
@@ -258,6 +341,27 @@ private let losses: [Situation] = [
         $0.consumed("hooks", deadLetters(to: "hooks.retry"), rejected: $1 * 3, unread: -$1 * 3)
         $0.queue("hooks.retry", delay(10, to: "hooks"), ready: 30, unread: -30)
     },
+    Situation("Dramatiq retries every task", "warning endless-retries default", saying: "nearly every task fails") {
+        $0.consumed("default", acked: $1 * 4)
+        $0.queue("default.DQ", unacked: $1, acked: $1 * 3)
+        $0.consumer("scheduler", of: "default.DQ", prefetch: 8_000, unacked: $1, acked: $1 * 3)
+    },
+    Situation("Dramatiq delays as many tasks as it runs at once") {
+        $0.consumed("default", acked: $1)
+        $0.queue("default.DQ", unacked: $1)
+        $0.consumer("scheduler", of: "default.DQ", prefetch: 8_000, unacked: $1)
+    },
+    Situation("Symfony rejects a message after it has published a copy") {
+        $0.polled("messages", acked: $1 * 4, rejected: $1)
+        $0.exchange("delays", in: $1, out: $1)
+    },
+    Situation(
+        "Symfony gives up, and has no queue for failed messages", "critical dead-letters-lost messages",
+        saying: "after their last retry"
+    ) {
+        $0.polled("messages", rejected: $1 * 4)
+        $0.exchange("delays", in: $1 * 3, out: $1 * 3)
+    },
     Situation("retries succeed") {
         $0.consumed("hooks", deadLetters(to: "hooks.retry"), acked: $1 * 10, rejected: $1, unread: -$1)
         $0.queue("hooks.retry", delay(10, to: "hooks"), ready: 10, unread: -10)
@@ -281,6 +385,48 @@ private let clients: [Situation] = [
         $0.channel("checkout", ["publish": $1 * 8, "drop_unroutable": $1 * 3])
         $0.vhostCounts = ["drop_unroutable": $1 * 3]
     },
+    Situation("no consumer wants some topics", "warning unroutable bus", saying: "this may be intended") {
+        $0.consumed("builds", acked: $1)
+        $0.exchange("bus", "topic", to: ["builds"], in: $1 * 3, out: $1)
+        $0.vhostCounts = ["drop_unroutable": $1 * 2]
+    },
+    Situation(
+        "a subscriber comes back without its binding", "warning lost-binding mailer",
+        saying: "lost its binding to events"
+    ) {
+        $0.consumed("mailer", acked: $1 < 100 ? $1 : 0)
+        $0.queue("ledger", acked: $1)
+        $0.exchange(
+            "events", "fanout", to: $1 < 100 ? ["mailer", "ledger"] : ["ledger"], in: $1, out: $1 + min($1, 100))
+    },
+    Situation("an operator unbinds a queue before it is retired") {
+        $0.consumed("mailer", acked: min($1, 100))
+        $0.queue("ledger", acked: $1)
+        $0.exchange(
+            "events", "fanout", to: $1 < 100 ? ["mailer", "ledger"] : ["ledger"], in: $1, out: $1 + min($1, 100))
+    },
+    Situation("a worker that polls hangs with a message", "warning work-waits jobs", minutes: 9) {
+        let counts = ["publish": 10 + $1, "get": 10, "deliver_get": 10, "ack": 9]
+        $0.queue("jobs", ready: $1, unacked: 1, more: ["message_stats": .object(counts.mapValues(JSONValue.integer))])
+    },
+    Situation(
+        "a client has an old password", "warning logins-refused broker", saying: "over amqp091 are being refused, 0.5/s"
+    ) {
+        $0.readings = [.logins([RefusedLogins(node: "mq-1", protocol: "amqp091", count: $1 / 2)])]
+    },
+    Situation("a person mistypes a password") {
+        $0.readings = [.logins([RefusedLogins(node: "mq-1", protocol: "http", count: min($1 / 10, 3))])]
+    },
+    Situation("a publisher stays in flow", "warning publisher-held-back import", saying: "flow control") {
+        $0.channel("import", ["publish": $1 * 9_000], more: ["state": "flow"])
+    },
+    Situation("a burst meets flow control") {
+        $0.channel("import", ["publish": $1 * 900], more: ["state": $1 % 120 < 30 ? "flow" : "running"])
+    },
+    Situation("a client polls without a pause", "warning busy-polling reports") {
+        $0.channel("reports", ["get_empty": $1 * 2_000])
+    },
+    Situation("a client polls ten times a second") { $0.channel("reports", ["get_empty": $1 * 10]) },
     Situation("Celery's events have no monitor") {
         $0.exchange("celeryev", "topic", in: $1)
         $0.vhostCounts = ["drop_unroutable": $1]
@@ -468,7 +614,43 @@ private let surroundings: [Situation] = [
     },
 ]
 
-private let situations = consumers + losses + clients + surroundings
+private let megabyte = 1 << 20
+
+private let resources: [Situation] = [
+    Situation(
+        "memory stays just below its limit", "warning memory-low mq-1",
+        saying: "at 98% of its limit: what holds the bytes is unknown", minutes: 1
+    ) { scene, _ in
+        scene.use(memory: 980)
+    },
+    Situation(
+        "a queue fills the memory", "warning memory-low mq-1",
+        saying: "will reach it in 5m: queues hold 500M; the largest is scans", minutes: 9
+    ) {
+        $0.use(memory: 170 + $1)
+        $0.queue(
+            "scans", ["x-queue-type": "quorum"], ready: 1, acked: $1,
+            more: ["node": "mq-1", "message_bytes": .integer(500 * megabyte)])
+    },
+    Situation("memory rises and falls like a sawtooth", minutes: 12) { $0.use(memory: 520 + $1 % 100 * 3) },
+    Situation("memory jumps once") { $0.use(memory: $1 < 100 ? 300 : 800) },
+    Situation("the disk fills", "warning disk-low mq-1", saying: "will reach it in") {
+        $0.use(freeDisk: 1_000 + 3_000 - $1 * 6)
+    },
+    Situation("a large disk fills slowly") { $0.use(freeDisk: 400_000 - $1 * 6) },
+    Situation("descriptors run out", "warning descriptors-low mq-1", saying: "uses 920 of its limit of 1,000") {
+        $0.use(descriptors: min(920, 100 + $1 * 4))
+    },
+    Situation(
+        "a certificate expires", "warning certificate-expires mq-1", saying: "for port 5671 expires in 2d", minutes: 1
+    ) { scene, _ in
+        scene.readings = [
+            .certificates([ExpiringCertificate(node: "mq-1", port: 5_671, file: "mq.pem", expiresAt: 2.5 * 86_400)])
+        ]
+    },
+]
+
+private let situations = consumers + losses + clients + surroundings + resources
 
 @Test(
     "a troubled application raises one alarm, which names its cause and lasts; a healthy one raises none",
@@ -486,16 +668,36 @@ func rule(situation: Situation) throws {
     }
 }
 
+@Test(
+    "without the causes, the symptoms alone tell each troubled application from the healthy ones", arguments: situations
+)
+func symptom(situation: Situation) throws {
+    let watch = try situation.watch(findsCauses: false)
+    #expect(situation.alarm == nil ? watch.raised.isEmpty : !watch.alarms.isEmpty, "\(watch.raised)")
+}
+
+@Test("a short check names a shovel that had lost its target before")
+func shovelInPlainCheck() throws {
+    var watch = Watch(version: "4.3.6")
+    try watch.pass(20) { $0.readings = [try shovel(["dest_queue": "gone", "pending": .integer(20 + $0.time)])] }
+    #expect(watch.alarms == ["warning shovel-without-target bridge"])
+}
+
 @Test("every kind of problem has a situation")
 func everyKind() {
     let named = Set(situations.compactMap { $0.alarm?.split(separator: " ")[1] })
-    // A queue is down with its node, and old dead letters are no alarm.
-    #expect(Problem.Kind.allCases.filter { !named.contains($0.rawValue[...]) } == [.queueDown, .oldDeadLetters])
+    // A queue is down with its node, old dead letters are no alarm, and each sign of repeated work has a cause.
+    #expect(
+        Problem.Kind.allCases.filter { !named.contains($0.rawValue[...]) } == [
+            .queueDown, .oldDeadLetters, .workRepeats,
+        ])
 }
 
 @Test("closing the connection is no remedy for a poison message, an open transaction or a long task")
 func remedies() throws {
-    for situation in situations where situation.alarm?.contains(/redelivery-loop|open-transaction|celery/) == true {
+    let chosen = situations.filter { $0.alarm?.contains(/redelivery-loop|open-transaction|celery/) == true }
+    try #require(chosen.count >= 3)
+    for situation in chosen {
         let line = try #require(try situation.watch().verdict.alarms.first)
         #expect(!line.remedies.contains { $0.action == .closeConnection })
     }

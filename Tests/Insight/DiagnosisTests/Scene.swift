@@ -1,6 +1,7 @@
 import Foundation
-import WarrenDiagnosis
 import WarrenManagementModel
+
+@testable import WarrenDiagnosis
 
 typealias Fields = [String: JSONValue]
 
@@ -40,14 +41,15 @@ struct Scene {
         return node
     }
 
-    /// Adds a queue. Its publishes are those that it has delivered or still has, and the `unread` ones.
+    /// Adds a queue. Its publishes are those that it has delivered or still has, and the `unread` ones. The `returned`
+    /// ones are among the ready ones, and have been delivered before.
     mutating func queue(
         _ name: String, _ arguments: Fields = [:], ready: Int = 0, unacked: Int = 0, acked: Int = 0, rejected: Int = 0,
-        redelivered: Int = 0, unread: Int = 0, more: Fields = [:]
+        redelivered: Int = 0, returned: Int = 0, unread: Int = 0, more: Fields = [:]
     ) {
         let first = unacked + acked + rejected
         let counts = [
-            "publish": first + ready + unread, "deliver_get": first + redelivered, "ack": acked,
+            "publish": first + ready + unread, "deliver_get": first + returned + redelivered, "ack": acked,
             "redeliver": redelivered,
         ]
         let levels = ["messages": ready + unacked, "messages_ready": ready, "messages_unacknowledged": unacked]
@@ -70,20 +72,42 @@ struct Scene {
         consumer("worker", of: name, prefetch: prefetch, unacked: unacked, acked: acked, other: rejected + redelivered)
     }
 
+    /// Adds a queue that a worker keeps empty with `basic.get`. Its rejected messages come back through a delay queue.
+    mutating func polled(_ name: String, acked: Int = 0, rejected: Int) {
+        let gets = acked + rejected
+        let counts = ["publish": acked, "get": gets, "deliver_get": gets, "ack": acked, "get_empty": time]
+        queue(name, more: ["message_stats": .object(Fields(counts: counts))])
+    }
+
+    /// Sets what the node uses, in MiB. Each limit is 1,000.
+    mutating func use(memory: Int = 100, freeDisk: Int = 900_000, descriptors: Int = 100) {
+        var node = NodeInfo(name: "mq-1")
+        node.memUsed = memory << 20
+        node.memLimit = 1_000 << 20
+        node.diskFree = freeDisk << 20
+        node.diskFreeLimit = 1_000 << 20
+        node.fdUsed = descriptors
+        node.fdTotal = 1_000
+        readings.append(.resources([NodeResources(node)]))
+    }
+
     /// Adds a consumer with its own channel and connection. `other` are the deliveries that it has given back.
     mutating func consumer(
-        _ client: String, of queue: String, prefetch: Int = 10, unacked: Int = 0, acked: Int = 0, other: Int = 0
+        _ client: String, of queue: String, prefetch: Int = 10, unacked: Int = 0, acked: Int = 0, other: Int = 0,
+        more: Fields = [:], connection: Fields = [:]
     ) {
         let counts = ["deliver_get": unacked + acked + other, "ack": acked]
         channel(client, counts, more: ["messages_unacknowledged": .integer(unacked), "consumer_count": 1])
-        consumers.append([
-            "queue": .object(["vhost": "/", "name": .string(queue)]), "consumer_tag": .string(client),
-            "ack_required": true,
-            "prefetch_count": .integer(prefetch),
-            "channel_details": .object([
-                "name": .string("\(client) (1)"), "connection_name": .string(client), "number": 1,
-            ]),
-        ])
+        connections[connections.count - 1].merge(connection) { $1 }
+        consumers.append(
+            [
+                "queue": .object(["vhost": "/", "name": .string(queue)]), "consumer_tag": .string(client),
+                "ack_required": true,
+                "prefetch_count": .integer(prefetch),
+                "channel_details": .object([
+                    "name": .string("\(client) (1)"), "connection_name": .string(client), "number": 1,
+                ]),
+            ] + more)
     }
 
     /// Adds an AMQP 1.0 client with one link that consumes a queue.
@@ -152,9 +176,13 @@ struct Scene {
             .consumers(consumers.map(ConsumerInfo.init(fields:))),
             .channels(channels.map(ChannelInfo.init(fields:))), .limits(vhosts: [], users: []), .shovels([]),
             .federationLinks([]),
-            .streamReaders([]), .streamPublishers([]),
+            .streamReaders([]), .streamPublishers([]), .logins([]), .certificates([]),
         ]
-        let replaced = readings.map { if case .failed(let source, _) = $0 { source } else { $0.source } }
+        let replaced = readings.map { reading -> Source? in
+            if case .failed(let source, _) = reading { return source }
+            if case .resources = reading { return nil }
+            return reading.source
+        }
         return own.filter { !replaced.contains($0.source) } + readings
     }
 }
@@ -166,7 +194,8 @@ struct Watch {
     /// Every alarm that has begun, as in ``alarms``, in order.
     private(set) var raised: [String] = []
 
-    init(version: String = "4.3.6") {
+    init(version: String = "4.3.6", findsCauses: Bool = true) {
+        diagnosis.findsCauses = findsCauses
         diagnosis.record(.broker(BrokerTraits(EndpointCapabilities(product: .rabbitMQ, version: version))), at: 0)
     }
 
@@ -204,8 +233,8 @@ struct Watch {
 extension Request {
     fileprivate var isForPast: Bool {
         switch self {
-        case .queue, .channelPast, .vhostPast: true
-        case .links, .userConnections: false
+        case .queue, .channelPast, .vhostPast, .nodePast: true
+        case .links, .userConnections, .writeAheadLog: false
         }
     }
 }

@@ -27,6 +27,11 @@ struct MetricsReader {
     /// The Raft term of each quorum queue that has a member on the node.
     private(set) var terms: [QueueID: Int] = [:]
 
+    /// That of the quorum queues.
+    var writeAheadLog: WriteAheadLog? { logSize.map { WriteAheadLog(size: $0, maxSize: maxLogSize) } }
+    private var logSize: Int?
+    private var maxLogSize: Int?
+
     /// Queues of other vhosts are skipped: Prometheus has no login, and reports all. Nil skips none.
     private let vhosts: Set<ExactName>?
     private let hasEscapes: Bool
@@ -108,6 +113,10 @@ struct MetricsReader {
                 terms.count < QueueCounts.maxSize
             else { return }
             terms[QueueID(vhost: vhost, name: queue)] = labels.count
+        } else if let labels = line.after("rabbitmq_detailed_raft_current_file_size{") {
+            logSize = Labels(labels)?.countOfQuorumQueues ?? logSize
+        } else if let labels = line.after("rabbitmq_detailed_raft_max_file_size{") {
+            maxLogSize = Labels(labels)?.countOfQuorumQueues ?? maxLogSize
         } else if let labels = line.after("rabbitmq_identity_info{") {
             node = Labels(labels)?.node?.text
         }
@@ -213,9 +222,12 @@ private struct Value {
 
 /// The labels that the reader needs of a line, and the line's number.
 private struct Labels {
-    var vhost, queue, type, membership, node: Value?
+    var vhost, queue, type, membership, node, raftSystem: Value?
     /// Nil unless the number is a possible count.
     var count: Int?
+
+    /// The metadata store has a Raft system of its own.
+    var countOfQuorumQueues: Int? { raftSystem?.equals("quorum_queues") == true ? count : nil }
 
     /// Reads `name="value",…} number`; nil for anything else.
     init?(_ text: UnsafeRawBufferPointer) {
@@ -234,6 +246,8 @@ private struct Labels {
                 membership = value
             } else if rest.after("rabbitmq_node=") != nil {
                 node = value
+            } else if rest.after("ra_system=") != nil {
+                raftSystem = value
             }
             rest = quoted.from(value.bytes.count + 1)
             rest = rest.after(",") ?? rest

@@ -13,6 +13,7 @@ final class MetricsScraper: Sendable {
         var entries: [QueueCounts.Entry]
         var replyTime: Duration
         var terms: [QueueID: Int] = [:]
+        var writeAheadLog: WriteAheadLog?
     }
 
     /// Why a node's counts are missing, for a person.
@@ -210,7 +211,9 @@ final class MetricsScraper: Sendable {
             let name = reader.node ?? node
             let entries = reader.finish(as: name)
             return (
-                NodeMetrics(node: name, entries: entries, replyTime: replyTime, terms: reader.terms), reader.problem
+                NodeMetrics(
+                    node: name, entries: entries, replyTime: replyTime, terms: reader.terms,
+                    writeAheadLog: reader.writeAheadLog), reader.problem
             )
         }
         if let problem { throw Failure(reason: "\(transport.address): \(problem)") }

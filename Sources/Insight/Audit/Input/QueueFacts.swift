@@ -30,6 +30,13 @@ final class QueueFacts {
     var refusesWhenFull: Bool { rules.refusesWhenFull }
     var dropsHead: Bool { rules.dropsHead }
     var wantsAtLeastOnce: Bool { rules.wantsAtLeastOnce }
+    /// The shortest delay of a retry in milliseconds; nil unless it delays its retries (RabbitMQ 4.3).
+    var minRetryDelay: Int? {
+        guard kind == .quorum, let type = rules["delayed-retry-type"]?.stringValue, type != "disabled" else {
+            return nil
+        }
+        return rules["delayed-retry-min"]?.integerValue
+    }
     /// Whether it keeps dead letters until their queues confirm them (RabbitMQ, "Quorum Queues": dead lettering).
     var keepsDeadLetters: Bool { wantsAtLeastOnce && refusesWhenFull }
 

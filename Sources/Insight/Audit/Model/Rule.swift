@@ -18,6 +18,7 @@ package enum Rule: String, CaseIterable, Sendable, Codable {
     case dropHead = "drop-head"
     case messageExpiry = "message-expiry"
     case deliveryLimit = "delivery-limit"
+    case retryOutlivesMessage = "retry-outlives-message"
 
     // Behind a dead-letter exchange.
     case deadLetterMissing = "dead-letter-exchange-missing"
@@ -59,6 +60,7 @@ package enum Rule: String, CaseIterable, Sendable, Codable {
         case .dropHead: "A full queue drops its oldest messages."
         case .messageExpiry: "Messages expire without a dead-letter exchange."
         case .deliveryLimit: "A quorum queue has a delivery limit and no dead-letter exchange."
+        case .retryOutlivesMessage: "A message expires before its delayed retry is due."
         case .deadLetterMissing: "A dead-letter exchange does not exist."
         case .deadLetterUnroutable: "Dead letters reach no queue."
         case .deadLetterCycle: "Dead letters loop back to their queue with no rejection."
@@ -93,7 +95,9 @@ package enum Rule: String, CaseIterable, Sendable, Codable {
         case .autoAck: .acks
         case .noPrefetch: .prefetch
         case .queueDown, .singleCopy: .cluster
-        case .deliveryLimit, .deadLetterAtMostOnce, .oneMember, .majorityAtRisk, .leadersOnOneNode: .quorum
+        case .deliveryLimit, .retryOutlivesMessage, .deadLetterAtMostOnce, .oneMember, .majorityAtRisk,
+            .leadersOnOneNode:
+            .quorum
         case .mirrorOutOfSync, .mirrorManualSync, .mirroredQueue: .mirrored
         }
     }

@@ -72,7 +72,9 @@ extension Auditor {
                     // The default surprises people. An author who has written `drop-head` wants it.
                     .dropHead, queue.overflow == "drop-head" ? .note : .warning, queue,
                     loss: "Beyond \(limit.joined(separator: " or ")) the oldest messages are dropped, although they "
-                        + "were confirmed.",
+                        + "were confirmed."
+                        + (hasPriorities(queue)
+                            ? " If messages have priorities, the most urgent one is dropped first." : ""),
                     // Most queues do not listen to the nack for a dead letter.
                     remedy: holdsDeadLetters
                         ? "Remove the limit: a full queue also loses the dead letters that it refuses."
@@ -92,6 +94,24 @@ extension Auditor {
                     changes: addingDeadLetters(to: queue)))
         }
         return found + [deliveryLimit(of: queue, deadLettersFrom: sources)].compactMap { $0 }
+    }
+
+    /// Since RabbitMQ 4.3, every quorum queue has them.
+    private func hasPriorities(_ queue: QueueFacts) -> Bool {
+        guard queue.kind == .quorum else { return queue.declares("max-priority") }
+        return survey.broker.product == .rabbitMQ && survey.broker.isAtLeast(4, 3)
+    }
+
+    /// A delayed retry that cannot happen.
+    func retries(of queue: QueueFacts) -> [Finding] {
+        guard let delay = queue.minRetryDelay, let ttl = queue.messageTTL, ttl <= delay else { return [] }
+        return [
+            finding(
+                .retryOutlivesMessage, .warning, queue,
+                loss:
+                    "No retry can happen: a message expires after \(ttl.asDuration), and its retry waits at least \(delay.asDuration).",
+                remedy: "Raise message-ttl above the delay, or shorten the delay.")
+        ]
     }
 
     private func deliveryLimit(of queue: QueueFacts, deadLettersFrom sources: [QueueFacts]) -> Finding? {

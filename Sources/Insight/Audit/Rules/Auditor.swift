@@ -57,7 +57,8 @@ struct Auditor {
         var own: [QueueID: [Finding]] = [:]
         for queue in queues {
             own[queue.id] =
-                lifetime(of: queue) + limits(of: queue, deadLettersFrom: sources[queue.id] ?? []) + replicas(of: queue)
+                lifetime(of: queue) + limits(of: queue, deadLettersFrom: sources[queue.id] ?? []) + retries(of: queue)
+                + replicas(of: queue)
         }
         var all = publishers + exchanges + leaders + forwarding
         for queue in queues {

@@ -14,6 +14,9 @@ enum DeadLetterFate: Hashable, Sendable {
 
     var isLost: Bool { if case .kept = self { false } else { true } }
 
+    /// What the queue does with such a message.
+    var verb: String { isLost ? "drops" : "dead-letters" }
+
     /// Whether a dead-letter exchange is set, and does not work.
     var isBroken: Bool { isLost && self != .noExchange }
 
@@ -66,17 +69,23 @@ enum QueueLimit: Hashable, Sendable {
     }
 }
 
+/// The messages at the head of a queue, which it drops when it is full.
+struct QueueHead: Hashable, Sendable {
+    let hasPriorities: Bool
+
+    var adjective: String { hasPriorities ? "most urgent" : "oldest" }
+}
+
 /// When a growing queue will reach its limit.
 struct Forecast: Hashable, Sendable {
     let limit: QueueLimit
     let seconds: Seconds
     let refuses: Bool
     let fate: DeadLetterFate
+    let head: QueueHead
 
     var sentence: String {
-        let then =
-            refuses
-            ? "refuses publishes" : fate.isLost ? "drops its oldest messages" : "dead-letters its oldest messages"
+        let then = refuses ? "refuses publishes" : "\(fate.verb) its \(head.adjective) messages"
         return "In \(seconds.asAge) the queue reaches its limit of \(limit.words), and then \(then)."
     }
 }

@@ -9,6 +9,8 @@ final class Facts {
     private static let minLag: Seconds = 1
     /// A counter has stopped once so many events that its rate promises have not come.
     private static let eventsUntilStopped = 3.0
+    /// A problem ends once it has been absent for this long, so that one odd sample does not end it.
+    private static let clearingTime: Seconds = 15
 
     let observed: Observations
     /// See ``Diagnosis/init(patience:wallClock:)``.
@@ -16,11 +18,20 @@ final class Facts {
     let periods: Periods
     let now: Seconds
     let wallClock: Seconds
+    /// The general symptoms as they were found before.
+    let symptoms: SymptomMemory
+    /// See ``Diagnosis/findsCauses``.
+    let findsCauses: Bool
     private let open: [Problem.Key: Problem]
     private var known: [QueueID: QueueFacts] = [:]
 
-    init(_ observed: Observations, open: [Problem], patience: Seconds, now: Seconds, wallClock: Seconds) {
+    init(
+        _ observed: Observations, open: [Problem], symptoms: SymptomMemory, findsCauses: Bool, patience: Seconds,
+        now: Seconds, wallClock: Seconds
+    ) {
         self.observed = observed
+        self.symptoms = symptoms
+        self.findsCauses = findsCauses
         self.patience = patience
         self.periods = Periods(patience: patience)
         self.now = now
@@ -54,6 +65,17 @@ final class Facts {
 
     func isOpen(_ kind: Problem.Kind) -> Bool { open.keys.contains { $0.kind == kind } }
 
+    var clearingTime: Seconds { scaled(Self.clearingTime) }
+
+    /// The warnings and critical problems that their rules have found within the ``clearingTime``.
+    var recentAlarms: [Problem] { open.values.filter { $0.severity > .info && now - $0.seenAt <= clearingTime } }
+
+    /// For how long no node has left or joined. A node takes its clients' share of each counter with it, so the counters of a
+    /// queue do not add up across such an event.
+    var stableFor: Seconds {
+        observed.nodesChangedAt.map { max(0, now - $0 - Timeline<Sample>.cacheAge) } ?? .infinity
+    }
+
     /// For how long the broker has been read.
     var watched: Seconds { now - (observed.startedAt ?? now) }
 
@@ -68,6 +90,7 @@ final class Facts {
     /// Whether the first lists that a rule needs have arrived. What a queue is for depends on its bindings and its
     /// consumers, so that without them a dead-letter queue would seem to be abandoned.
     func canApply(_ kind: Problem.Kind) -> Bool {
+        guard findsCauses || kind.rule.layer != .cause else { return false }
         guard !kind.isOfCluster, kind != .queueDown else { return true }
         let needs = kind.rule.needs
         let context: [Source] =
@@ -117,6 +140,12 @@ final class Facts {
         observed.policies.filter { $0.definition["dead-letter-exchange"] != nil }, on: observed.capabilities)
 
     lazy var suspects = Request.suspects(self)
+
+    /// The exchanges of each virtual host that show which framework uses it.
+    lazy var frameworkExchanges: [ExactName: [Observations.Tracked<ExchangeInfo>]] = Dictionary(
+        grouping: observed.exchanges.values.filter {
+            Purpose.retryExchange.matches($0.info.name) || Purpose.resultsMarker.matches($0.info.name)
+        }, by: \.info.vhost.exact)
 
     // MARK: Clients
 

@@ -1,6 +1,8 @@
 import WarrenManagementModel
 import WarrenTopology
 
+typealias Purpose = FrameworkProfile.Purpose
+
 package enum QueueRole: String, Sendable, Codable {
     /// Consumers are meant to take its messages.
     case work
@@ -38,6 +40,8 @@ final class QueueFacts {
     private static let discardNoise = (deliveries: 200, always: 3)
     /// A queue is full at these shares of its limits, because a consumer may just have taken some messages.
     private static let fullShare = (ofMessages: 0.95, ofBytes: 0.9)
+    /// A quorum queue counts the messages without a priority at this level (RabbitMQ 4.3).
+    private static let defaultPriority = "4"
 
     let id: QueueID
     let record: QueueRecord
@@ -91,14 +95,15 @@ final class QueueFacts {
     /// For how long the oldest of its consumers has been connected; infinite if that is not known.
     var consumedFor: Seconds {
         guard let listed = record.consumers, hasConsumers, facts.has(.connections) else { return .infinity }
-        return listed.map { consumer in
-            // A local shovel has no connection. Nor has a client that has just left.
-            guard let client = facts.client(of: consumer.channelDetails, in: id.vhost) else {
-                return facts.observed.shovels.values.contains { $0.mayConsume(id) } ? .infinity : 0
-            }
-            guard let connection = facts.observed.connections[client.connection] else { return 0 }
-            return facts.age(of: connection.info) ?? .infinity
-        }.max() ?? 0
+        // A local shovel has no connection.
+        if facts.observed.shovels.values.contains(where: { $0.mayConsume(id) }) { return .infinity }
+        // The list of consumers does not name the connection of an AMQP 1.0 link.
+        let clients =
+            listed.compactMap { facts.client(of: $0.channelDetails, in: id.vhost) }
+            + (facts.consumingLinks[id] ?? []).map(\.client)
+        // A client that has just left has no connection either.
+        let connections = clients.compactMap { facts.observed.connections[$0.connection] }
+        return connections.map { facts.age(of: $0.info) ?? .infinity }.max() ?? 0
     }
 
     /// For how long all of its deliveries have been counted; 0 if some are not, or if that is not known.
@@ -110,13 +115,22 @@ final class QueueFacts {
 
     var isCounted: Bool { countedFor > 0 }
 
-    /// Whether its consumers hold messages for long on purpose.
-    lazy var holdsByDesign =
-        Convention.taskWorker.matches(id.name)
+    /// For how long its counters have been complete, so that a difference between them proves a loss.
+    var soundFor: Seconds { min(countedFor, facts.stableFor) }
+
+    /// Whether its consumers hold scheduled tasks until these are due, so that only its ready messages are waiting.
+    lazy var holdsScheduledTasks =
+        Purpose.schedulingQueue.matches(id.name)
         || consumers.contains { consumer in
             let connection = consumer.client.flatMap { facts.observed.connections[$0.connection] }
-            return connection?.info.client.product.map(Convention.taskWorker.matches) == true
+            return connection?.info.client.product.map(Purpose.schedulingClient.matches) == true
         }
+
+    // MARK: Symptoms
+
+    lazy var waiting = WorkWaits(self)
+    lazy var repeating = WorkRepeats(self)
+    lazy var disappearing = MessagesDisappear(self)
 
     // MARK: Role
 
@@ -124,7 +138,7 @@ final class QueueFacts {
         if hasConsumers { return .work }
         if QueueInfo(vhost: id.vhost, name: id.name).mqttClient != nil { return .session }
         if isDelay { return .delay }
-        if Convention.errorQueue.matches(id.name) && !isReadByApplication
+        if Purpose.errorQueue.matches(id.name) && !isReadByApplication
             || !failingSources.isEmpty && !isFedByPublishers
         {
             return .deadLetters
@@ -132,7 +146,7 @@ final class QueueFacts {
         // One that refuses messages when it is full hurts its publishers.
         guard rules.limitsLength ? !rules.refusesWhenFull : rules.messageTTL != nil else { return .work }
         let isForMonitor =
-            facts.routing?.bindingsToQueue[id]?.allSatisfy { Convention.optionalEvents.matches($0.source) } == true
+            facts.routing?.bindingsToQueue[id]?.allSatisfy { Purpose.optionalEvents.matches($0.source) } == true
         return isForMonitor || !wasConsumed && hasConsumedSibling ? .buffer : .work
     }()
 
@@ -150,11 +164,11 @@ final class QueueFacts {
     private lazy var isDelay: Bool = {
         guard rules.deadLetterExchange != nil, !hasConsumers else { return false }
         // Its messages may have been moved away once, which the broker counts as consuming.
-        if Convention.delayQueue.matches(id.name) && !Convention.errorQueue.matches(id.name) {
+        if Purpose.delayQueue.matches(id.name) && !Purpose.errorQueue.matches(id.name) {
             return record.consumedAt == nil
         }
         if wasConsumed
-            || deadLetterTargets.contains(where: { !$0.hasConsumers && Convention.errorQueue.matches($0.id.name) })
+            || deadLetterTargets.contains(where: { !$0.hasConsumers && Purpose.errorQueue.matches($0.id.name) })
         {
             return false
         }
@@ -250,11 +264,13 @@ final class QueueFacts {
             - (traffic.value(ago: window) ?? 0) + Self.roundingSlack
     }
 
-    /// The messages per second that are proven to leave the queue without being delivered; nil if none are.
-    lazy var unreadRate: Double? = {
+    /// The messages per second that are proven to leave the queue without being delivered, and the period that shows it.
+    lazy var unread: (rate: Double, window: Seconds)? = {
         let found = facts.steadyRate(of: history.map(\.unread), slack: unreadSlack)
-        return found.flatMap { $0.window <= countedFor ? $0.rate : nil }
+        return found.flatMap { $0.window <= soundFor ? $0 : nil }
     }()
+
+    var unreadRate: Double? { unread?.rate }
 
     /// The delivered messages per second that are proven to be rejected for good; nil if none are.
     lazy var discardRate: Double? = {
@@ -265,10 +281,10 @@ final class QueueFacts {
             // Once for each end of the period.
             return 2 * mostHeld + noise
         }
-        guard let found, found.window <= countedFor else { return nil }
-        // A quorum queue may put returned messages at its end. Then they are still there.
+        guard let found, found.window <= soundFor else { return nil }
+        // A message that was put back counts as redelivered only with its next delivery. Until then it is still there.
         let gone = history.map { $0.published - $0.settled - $0.total }
-        let mayRequeue = record.type == .quorum && ready.duration { $0 > 0 } >= found.window
+        let mayRequeue = ready.duration { $0 > 0 } >= found.window
         return mayRequeue && gone.rate(over: found.window) < found.rate / 2 ? nil : found.rate
     }()
 
@@ -292,6 +308,13 @@ final class QueueFacts {
             let room = Headroom(rules, ready: latest.ready, keptBack: latest.keptBack, readyBytes: readyBytes),
             let seconds = room.seconds(growingBy: growth)
         else { return nil }
-        return Forecast(limit: room.limit, seconds: seconds, refuses: rules.refusesWhenFull, fate: deadLetterFate)
+        return Forecast(
+            limit: room.limit, seconds: seconds, refuses: rules.refusesWhenFull, fate: deadLetterFate, head: head)
+    }
+
+    /// The messages that a full queue drops first.
+    var head: QueueHead {
+        let usesPriorities = record.info?.messagesByPriority?.keys.contains { $0 != Self.defaultPriority } == true
+        return QueueHead(hasPriorities: rules["max-priority"] != nil || usesPriorities)
     }
 }

@@ -41,9 +41,11 @@ package struct Remedy: Sendable, Codable {
     init(_ text: String) { self.init(nil, text) }
 }
 
-/// A kind of problem: how it is found, and as a value its evidence. Each has a file in `Rules`, and a case of ``Problem/Kind``.
+/// A kind of problem: how it is found, and as a value its evidence. Each has a file in `States`, `Symptoms` or `Causes`, and a
+/// case of ``Problem/Kind``.
 protocol Rule: Cause {
     static var kind: Problem.Kind { get }
+    static var layer: Layer { get }
     /// The lists without which it can neither find a problem nor know that one has ended.
     static var needs: [Source] { get }
     /// The kinds of problems that it explains, where both have an object in common. A problem of a node explains them
@@ -93,6 +95,10 @@ extension Problem {
         case nodeDown = "node-down"
         case partition
         case alarm
+        case memoryLow = "memory-low"
+        case diskLow = "disk-low"
+        case descriptorsLow = "descriptors-low"
+        case certificateExpires = "certificate-expires"
         case queueDown = "queue-down"
         case unfinishedConversion = "unfinished-conversion"
         case shovelStopped = "shovel-stopped"
@@ -105,6 +111,7 @@ extension Problem {
         case limitReached = "limit-reached"
         case openTransaction = "open-transaction"
         case consumerTimeout = "consumer-timeout"
+        case missedHeartbeats = "missed-heartbeats"
         case redeliveryLoop = "redelivery-loop"
         case stuckConsumer = "stuck-consumer"
         case noCredit = "no-credit"
@@ -120,10 +127,18 @@ extension Problem {
         case deadLettersLost = "dead-letters-lost"
         case deadLettersArriving = "dead-letters-arriving"
         case oldDeadLetters = "old-dead-letters"
+        case queueExpires = "queue-expires"
+        case workRepeats = "work-repeats"
+        case workWaits = "work-waits"
+        case messagesDisappear = "messages-disappear"
         case unroutable
+        case publisherHeldBack = "publisher-held-back"
         case unconfirmed
+        case loginsRefused = "logins-refused"
         case clientIDClash = "client-id-clash"
         case connectionChurn = "connection-churn"
+        case busyPolling = "busy-polling"
+        case lostBinding = "lost-binding"
         case silentPublisher = "silent-publisher"
         case streamLag = "stream-lag"
         case streamDuplicates = "stream-duplicates"
@@ -134,6 +149,10 @@ extension Problem {
             case .nodeDown: NodeDown.self
             case .partition: Partition.self
             case .alarm: ResourceAlarm.self
+            case .memoryLow: MemoryLow.self
+            case .diskLow: DiskLow.self
+            case .descriptorsLow: DescriptorsLow.self
+            case .certificateExpires: CertificateExpires.self
             case .queueDown: QueueDown.self
             case .unfinishedConversion: UnfinishedConversion.self
             case .shovelStopped: ShovelStopped.self
@@ -146,6 +165,7 @@ extension Problem {
             case .limitReached: LimitReached.self
             case .openTransaction: OpenTransaction.self
             case .consumerTimeout: ConsumerTimeout.self
+            case .missedHeartbeats: MissedHeartbeats.self
             case .redeliveryLoop: RedeliveryLoop.self
             case .stuckConsumer: StuckConsumer.self
             case .noCredit: NoCredit.self
@@ -161,15 +181,26 @@ extension Problem {
             case .deadLettersLost: DeadLettersLost.self
             case .deadLettersArriving: DeadLettersArriving.self
             case .oldDeadLetters: OldDeadLetters.self
+            case .queueExpires: QueueExpires.self
+            case .workRepeats: WorkRepeats.self
+            case .workWaits: WorkWaits.self
+            case .messagesDisappear: MessagesDisappear.self
             case .unroutable: Unroutable.self
+            case .publisherHeldBack: PublisherHeldBack.self
             case .unconfirmed: Unconfirmed.self
+            case .loginsRefused: LoginsRefused.self
             case .clientIDClash: ClientIDClash.self
             case .connectionChurn: ConnectionChurn.self
+            case .busyPolling: BusyPolling.self
+            case .lostBinding: LostBinding.self
             case .silentPublisher: SilentPublisher.self
             case .streamLag: StreamLag.self
             case .streamDuplicates: StreamDuplicates.self
             }
         }
+
+        /// Whether it is a symptom of a queue that is reported only if no other problem of that queue explains it.
+        package var isGeneral: Bool { [.workWaits, .workRepeats, .messagesDisappear].contains(self) }
 
         /// Whether it is about the broker or a node. Such a problem is a state that the broker reports, so it ends at once.
         package var isOfCluster: Bool { [.brokerUnreachable, .nodeDown, .partition, .alarm].contains(self) }

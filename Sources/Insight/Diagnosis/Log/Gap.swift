@@ -1,5 +1,5 @@
 import WarrenBasics
-import WarrenManagementModel
+package import WarrenManagementModel
 
 /// Something that was not checked, so that a problem there would not show.
 package enum Gap: Hashable, Sendable, Codable {
@@ -13,7 +13,7 @@ package enum Gap: Hashable, Sendable, Codable {
     case overdue([Source])
     /// Requests for single queues or clients have failed lately.
     case detailsFailed(reason: String)
-    /// Some clients may have a problem, and are still to be read one by one.
+    /// Some clients or nodes may have a problem, and are still to be read one by one.
     case clientsUnread
     /// The nodes are listed without their alarms.
     case alarmsUnknown
@@ -29,9 +29,12 @@ package enum Gap: Hashable, Sendable, Codable {
     /// So many queues look suspicious and are still to be read one by one.
     case suspectsUnread(Queues)
     /// So many queues have had messages for as long as they were observed, which is too short to judge their consumers.
-    case observedBriefly(Queues)
+    /// Recordings from before version 0.4 do not have their names.
+    case observedBriefly(Queues, ids: [QueueID]?)
     /// So many queues have consumers whose deliveries the broker does not count.
     case deliveriesNotCounted(Queues)
+    /// A node has just left or joined, so the counters of so many queues that may drop messages do not add up.
+    case countersUnsettled(Queues)
     /// The default exchange counts messages as dropped that may be direct replies.
     case directReplies(vhosts: [String])
 
@@ -66,15 +69,16 @@ package enum Gap: Hashable, Sendable, Codable {
         case .failed(let source, _): source.rawValue
         case .overdue(let sources): sources.map(\.rawValue).listed
         case .detailsFailed: "some queues or clients"
-        case .clientsUnread: "some clients"
+        case .clientsUnread: "some clients or nodes"
         case .alarmsUnknown: "alarms"
         case .nodesUnknown(let names): names.listed
         case .linksUnknown: "the links between the nodes"
         case .statisticsOff: "consumers and losses"
         case .closedVhosts(let names): names.count == 1 ? "vhost \(names[0])" : names.count.counting("vhost")
         case .otherUsersClients: "clients of other users"
-        case .suspectsUnread(let queues), .observedBriefly(let queues): queues.words
-        case .deliveriesNotCounted(let queues): "losses in \(queues.words)"
+        case .observedBriefly(_, let ids?): (ids.count == 1 ? "queue " : "queues ") + ids.map(\.name).listed
+        case .suspectsUnread(let queues), .observedBriefly(let queues, nil): queues.words
+        case .deliveriesNotCounted(let queues), .countersUnsettled(let queues): "losses in \(queues.words)"
         case .directReplies: "unroutable messages of the default exchange"
         }
     }
@@ -94,7 +98,8 @@ package enum Gap: Hashable, Sendable, Codable {
         case .directReplies: "before 4.2, RabbitMQ counts direct replies as unroutable too"
         case .otherUsersClients: "the user lacks the monitoring tag"
         case .suspectsUnread: "the history is still being read"
-        case .observedBriefly: "observed too briefly, and the broker keeps no history"
+        case .observedBriefly: "observed too briefly to judge whether the messages are being finished"
+        case .countersUnsettled: "a node has just left or joined, so their counters do not add up yet"
         case .deliveriesNotCounted: "the broker does not report deliveries over AMQP 1.0 and MQTT, or to a local shovel"
         }
     }
@@ -105,8 +110,10 @@ package enum Gap: Hashable, Sendable, Codable {
         case .closedVhosts(let names): names.contains { $0 === vhost } ? .closedVhosts([vhost]) : nil
         case .directReplies(let names): names.contains { $0 === vhost } ? self : nil
         case .suspectsUnread(let queues): queues[vhost].map { .suspectsUnread([vhost: $0]) }
-        case .observedBriefly(let queues): queues[vhost].map { .observedBriefly([vhost: $0]) }
+        case .observedBriefly(let queues, let ids):
+            queues[vhost].map { .observedBriefly([vhost: $0], ids: ids?.filter { $0.vhost === vhost }) }
         case .deliveriesNotCounted(let queues): queues[vhost].map { .deliveriesNotCounted([vhost: $0]) }
+        case .countersUnsettled(let queues): queues[vhost].map { .countersUnsettled([vhost: $0]) }
         case .notRead, .failed, .alarmsUnknown, .nodesUnknown, .linksUnknown, .statisticsOff, .otherUsersClients,
             .overdue, .detailsFailed, .clientsUnread:
             self
@@ -141,17 +148,13 @@ package enum Gap: Hashable, Sendable, Codable {
         if facts.clientQuestions.contains(where: \.isUrgent) || Unroutable.awaitsExchanges(facts) {
             gaps.append(.clientsUnread)
         }
-        let young = facts.queues.filter { queue in
-            queue.role == .work && queue.history.span < facts.scaled(SlowConsumers.minBacklogTime)
-                && !facts.troubled.contains(queue.object)
-                && (queue.record.hasPast || observed.broker?.isRabbitMQ != true)
-                && queue.history.rows.allSatisfy { $0.value.total > 0 }
+        let young = facts.queues.filter(\.isObservedTooBriefly).map(\.id)
+        if !young.isEmpty { gaps.append(.observedBriefly(Queues(young), ids: young)) }
+        let mayDrop = facts.queues.filter { $0.rules.messageTTL != nil || $0.reachedLimit != nil }
+        if facts.stableFor < facts.periods.recent, !mayDrop.isEmpty {
+            gaps.append(.countersUnsettled(Queues(mayDrop.map(\.id))))
         }
-        if !young.isEmpty { gaps.append(.observedBriefly(Queues(young.map(\.id)))) }
-        let uncounted = facts.queues.filter {
-            $0.record.consumers?.allSatisfy(\.isCounted) == false
-                && ($0.rules.messageTTL != nil || $0.reachedLimit != nil)
-        }
+        let uncounted = mayDrop.filter { $0.record.consumers?.allSatisfy(\.isCounted) == false }
         if !uncounted.isEmpty { gaps.append(.deliveriesNotCounted(Queues(uncounted.map(\.id)))) }
         if !facts.vhostsWithReplies.isEmpty {
             gaps.append(.directReplies(vhosts: facts.vhostsWithReplies.map(\.wrappedValue).sorted()))
@@ -164,4 +167,14 @@ extension Gap.Queues {
     fileprivate init(_ ids: [QueueID]) { self.init(ids.map { ($0.vhost, 1) }, uniquingKeysWith: +) }
 
     fileprivate var words: String { values.reduce(0, &+).counting("queue") }
+}
+
+extension QueueFacts {
+    /// Whether its messages may be waiting in vain, and only more time can tell.
+    fileprivate var isObservedTooBriefly: Bool {
+        guard role == .work, !facts.troubled.contains(object) else { return false }
+        guard record.hasPast || facts.observed.broker?.isRabbitMQ != true else { return false }
+        if isOnFirstJobs, !holdsScheduledTasks, history.stalledFor >= facts.patience { return true }
+        return history.span < facts.scaled(BacklogGrowth.minTime) && history.rows.allSatisfy { $0.value.total > 0 }
+    }
 }

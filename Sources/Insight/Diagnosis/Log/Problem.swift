@@ -65,10 +65,11 @@ package struct Problem: Sendable {
 
     /// What is wrong, marked if its figures are no longer current: "stale: no consumer: 12 ready".
     package var summary: String {
-        switch freshness {
-        case .current: cause.summary
-        case .stale: "stale: " + cause.summary
-        case .clearing: "until just now: " + cause.summary
+        let words = cause.summary + (kind.isGeneral && parent == nil ? "; the cause is unknown" : "")
+        return switch freshness {
+        case .current: words
+        case .stale: "stale: " + words
+        case .clearing: "until just now: " + words
         }
     }
 
@@ -88,6 +89,14 @@ package struct Chart: Sendable {
         case redeliveries = "redeliveries per second"
         case unroutable = "unroutable per second"
         case losses = "lost per second"
+        case refusals = "refused per second"
+        case memory
+        case freeDisk = "free disk space"
+        case descriptors = "file descriptors"
+
+        /// Whether it is the rate of a counter.
+        package var isRate: Bool { [.acks, .publishes, .redeliveries, .unroutable, .losses, .refusals].contains(self) }
+        package var isBytes: Bool { self == .memory || self == .freeDisk }
     }
 
     /// What ``values`` are.
@@ -102,8 +111,7 @@ package struct Chart: Sendable {
         guard span > 0 else { return nil }
         let step = max(span / 60, min(Seconds(KeptCounters.step), span / 3))
         let levels = stride(from: 0, through: span, by: step).reversed().map { Double(timeline.value(ago: $0) ?? 0) }
-        let isCounter = [.acks, .publishes, .redeliveries, .unroutable, .losses].contains(figure)
-        values = isCounter ? zip(levels, levels.dropFirst()).map { max(0, $1 - $0) / step } : levels
+        values = figure.isRate ? zip(levels, levels.dropFirst()).map { max(0, $1 - $0) / step } : levels
         (self.figure, start, end) = (figure, timeline.end - step * Seconds(values.count - 1), timeline.end)
     }
 

@@ -4,8 +4,6 @@ package import WarrenManagementModel
 /// The problems of a broker, and what could not be checked. This is the only place where a problem begins and ends.
 package struct ProblemLog: Sendable, Codable {
     private static let maxEnded = 200
-    /// A problem ends once it has been absent for this long, so that one odd sample does not end it.
-    private static let clearingTime: Seconds = 15
 
     /// The problems that last, in the order of their kinds.
     package private(set) var open: [Problem] = []
@@ -94,8 +92,8 @@ package struct ProblemLog: Sendable, Codable {
         if problem.kind.isOfCluster { return problem.kind == .brokerUnreachable || observed.contactFailure == nil }
         if problem.subject.type == .queue, observed.queues[problem.subject.id] == nil { return true }
         if problem.severity == .info { return true }
-        // The state of a queue is reported, not inferred.
-        let quiet = problem.kind == .queueDown ? 0 : facts.scaled(Self.clearingTime)
+        // The state of a queue and the figures of a node are reported, not inferred.
+        let quiet = problem.kind == .queueDown || problem.subject.type == .node ? 0 : facts.clearingTime
         return problem.kind.rule.needs.allSatisfy { observed.readAt[$0] ?? 0 > problem.seenAt }
             && facts.now > problem.seenAt + quiet
     }

@@ -14,10 +14,12 @@ package struct Verdict: Sendable {
 
         /// The cause, and then its effects.
         package var problems: [Problem] { [problem] + effects }
+        /// The cause, and its effects on the same object. A mute covers only these.
+        package var problemsOfSubject: [Problem] { problems.filter { $0.subject == problem.subject } }
         /// Those of the cause, and then those of its effects on the same object.
         package var remedies: [Remedy] {
             var seen: Set<String> = []
-            return problems.filter { $0.subject == problem.subject }.flatMap(\.cause.remedies).filter {
+            return problemsOfSubject.flatMap(\.cause.remedies).filter {
                 seen.insert($0.text).inserted
             }
         }

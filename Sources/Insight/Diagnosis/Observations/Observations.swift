@@ -31,7 +31,13 @@ struct Observations: Sendable {
     private(set) var startedAt: Seconds?
 
     private(set) var nodes: [NodeReport] = []
+    /// When a node has last left or joined; nil if none is known to have.
+    private(set) var nodesChangedAt: Seconds?
     private(set) var alarmed: [NodeReport] = []
+    private(set) var resources: [String: NodeRecord] = [:]
+    /// The count of refused logins for each node and protocol.
+    private(set) var refusedLogins: [[String]: (info: RefusedLogins, count: Timeline<Int>)] = [:]
+    private(set) var certificates: [ExpiringCertificate] = []
     private(set) var overview: Overview?
     private(set) var connectionsCreated = Timeline<Int>()
     private(set) var vhosts: [ExactName: Tracked<VhostInfo>] = [:]
@@ -39,10 +45,14 @@ struct Observations: Sendable {
     private(set) var backlogs: [QueueID: Backlog] = [:]
     private(set) var exchanges: [ObjectID: Tracked<ExchangeInfo>] = [:]
     private(set) var bindings: [BindingInfo] = []
+    /// The queues that have lost their last binding, with that binding and the time at which it was first missed.
+    private(set) var lostBindings: [QueueID: (binding: BindingInfo, at: Seconds)] = [:]
     private(set) var policies: [PolicyInfo] = []
     private(set) var channels: [String: Tracked<ChannelInfo>] = [:]
     /// For how long each channel has had publishes that wait for their confirms.
     private(set) var unconfirmed: [String: Timeline<Bool>] = [:]
+    /// Whether each channel was slowed down by flow control, for those that were at one of the last looks.
+    private(set) var inFlow: [String: Timeline<Bool>] = [:]
     /// The publishes and acknowledgements in each open transaction.
     private(set) var uncommitted: [String: Timeline<Int>] = [:]
     private(set) var connections: [String: Connection] = [:]
@@ -52,7 +62,7 @@ struct Observations: Sendable {
     private(set) var limits: (vhosts: [LimitInfo], users: [LimitInfo]) = ([], [])
     private(set) var shovels: [ObjectID: ShovelRecord] = [:]
     private(set) var federationLinks: [[String]: (info: FederationLink, ran: Timeline<Bool>)] = [:]
-    private(set) var streamReaders: [[String]: (info: StreamReader, lag: Timeline<Int>)] = [:]
+    private(set) var streamReaders: [[String]: (info: StreamReader, lag: Timeline<Int>, offset: Timeline<Int?>)] = [:]
     /// Only those with a name, whose messages the broker deduplicates.
     private(set) var streamPublishers: [[String]: (info: StreamPublisher, confirmed: Timeline<Int>)] = [:]
 
@@ -64,7 +74,17 @@ struct Observations: Sendable {
         case .broker(let traits): broker = traits
         case .contact(let failure): contactFailure = failure
         case .failed(let source, let reason): failures[source] = reason
-        case .nodes(let list): (nodes, alarmed) = (list, list.contains { $0.alarms != nil } ? [] : alarmed)
+        case .nodes(let list): record(list, at: now)
+        case .resources(let list): record(list, at: now)
+        case .logins(let list):
+            Self.replace(&refusedLogins, by: list, key: { [$0.node, $0.protocol] }, new: { ($0, Timeline()) }) {
+                $0.count.append(Optional($1.count).asCount, at: now)
+            }
+        case .certificates(let list): certificates = list
+        case .nodePast(let name, let past): resources[name]?.record(past, at: now)
+        case .writeAheadLog(let name, let log):
+            resources[name]?.writeAheadLog = log
+            resources[name]?.logAskedAt = now
         case .overdue(let sources): overdue = sources
         case .detailFailed(let reason): detailFailure = (reason, now)
         case .alarms(let list): alarmed = list
@@ -83,13 +103,17 @@ struct Observations: Sendable {
         case .settings(let list): queues.record(list, policies: PolicyIndex(policies, on: capabilities))
         case .backlogs(let list): backlogs = Dictionary(list.map { ($0.id, $0) }) { first, _ in first }
         case .exchanges(let list): record(list, at: now)
-        case .bindings(let list): bindings = list.filter { !$0.source.isEmpty }
+        case .bindings(let list): record(list.filter { !$0.source.isEmpty }, at: now)
         case .policies(let list):
             if list != policies { queues.record(PolicyIndex(list, on: capabilities)) }
             policies = list
-        case .consumers(let list): queues.record(list, at: now)
+        case .consumers(let list):
+            queues.record(list, at: now)
+            noteConnections()
         case .channels(let list): record(list, at: now)
-        case .connections(let list): record(list, at: now)
+        case .connections(let list):
+            record(list, at: now)
+            noteConnections()
         case .limits(let vhosts, let users): limits = (vhosts, users)
         case .shovels(let list):
             Self.replace(&shovels, by: list, key: \.id, new: { ShovelRecord(info: $0, forwarder: Forwarder($0)) }) {
@@ -111,9 +135,10 @@ struct Observations: Sendable {
             let readers = list.filter { $0.active != false }.sorted { $0.lag ?? 0 > $1.lag ?? 0 }
             Self.replace(
                 &streamReaders, by: readers, key: { [$0.queue.vhost, $0.queue.name, $0.connection?.name ?? ""] },
-                new: { ($0, Timeline()) }
+                new: { ($0, Timeline(), Timeline()) }
             ) {
                 $0.info = $1
+                $0.offset.append($1.offset, at: now)
                 $0.lag.append($1.lag.asCount, at: now)
             }
         case .streamPublishers(let list):
@@ -138,6 +163,10 @@ struct Observations: Sendable {
             case .queue(let id): queues.record(id, alone: nil, past: nil, at: now)
             case .channelPast(let name): channels[name]?.hasPast = true
             case .vhostPast(let name): vhosts[name.exact]?.hasPast = true
+            case .nodePast(let name): resources[name]?.hasPast = true
+            case .writeAheadLog(let name):
+                resources[name]?.writeAheadLog = nil
+                resources[name]?.logAskedAt = now
             case .userConnections(let user): turnover[user.exact, default: Turnover()].record([], at: now)
             case .links(let name): connections[name]?.askedAt = now
             }
@@ -171,6 +200,38 @@ struct Observations: Sendable {
         }
         guard table.count > listed.count else { return }
         for key in table.keys.filter({ !listed.contains($0) }) { table[key] = nil }
+    }
+
+    private mutating func record(_ list: [NodeReport], at now: Seconds) {
+        func away(_ nodes: [NodeReport]) -> Set<String> { Set(nodes.filter(\.state.isAway).map(\.name)) }
+        if away(list) != away(nodes) { nodesChangedAt = now }
+        nodes = list
+        if list.contains(where: { $0.alarms != nil }) { alarmed = [] }
+    }
+
+    private mutating func record(_ list: [NodeResources], at now: Seconds) {
+        Self.replace(&resources, by: list, key: \.name, new: NodeRecord.init) { $0.record($1, at: now) }
+        // The broker's samples reach back before the first reading, and so may the return of a node.
+        guard nodesChangedAt == nil, list.count > 1, let uptime = list.compactMap(\.uptime).min() else { return }
+        nodesChangedAt = now - Seconds(milliseconds: uptime)
+    }
+
+    private mutating func record(_ list: [BindingInfo], at now: Seconds) {
+        // A queue that is declared again may be missing from the lists for a while.
+        lostBindings = lostBindings.filter { queues[$0.key] != nil || now - $0.value.at < Timeline<Int>.maxGap }
+        guard list != bindings else { return }
+        let bound = Set(list.filter { $0.destinationType == .queue }.map(\.destinationID))
+        lostBindings = lostBindings.filter { !bound.contains($0.key) }
+        for binding in bindings where binding.destinationType == .queue && !bound.contains(binding.destinationID) {
+            lostBindings[binding.destinationID] = (binding, now)
+        }
+        bindings = list
+    }
+
+    /// A consumer that misses its heartbeats is gone before that can be diagnosed, so its queue remembers its connection.
+    private mutating func noteConnections() {
+        let connections = connections
+        queues.noteConnections { $0.channelDetails?.connectionName.flatMap { connections[$0]?.info } }
     }
 
     private mutating func record(_ list: [VhostInfo], at now: Seconds) {
@@ -218,6 +279,10 @@ struct Observations: Sendable {
         let waiting = list.filter { $0.confirm == true && $0.messagesUnconfirmed ?? 0 > 0 }
         Self.replace(&unconfirmed, by: waiting, key: \.name, new: { _ in Timeline() }) { waits, _ in
             waits.append(true, at: now)
+        }
+        let slowed = list.filter { $0.state == "flow" || inFlow[$0.name]?.last == true }
+        Self.replace(&inFlow, by: slowed, key: \.name, new: { _ in Timeline() }) {
+            $0.append($1.state == "flow", at: now)
         }
         let open = list.map { (name: $0.name, count: $0.messagesUncommitted.asCount + $0.acksUncommitted.asCount) }
         Self.replace(&uncommitted, by: open.filter { $0.count > 0 }, key: \.name, new: { _ in Timeline() }) {

@@ -39,10 +39,15 @@ struct QueueRecord: Sendable {
     /// When it last had a consumer, and one whose deliveries are not counted.
     private(set) var consumedAt: Seconds?
     private(set) var uncountedAt: Seconds?
+    /// When it was last seen without any consumer.
+    private(set) var unconsumedAt: Seconds?
     /// Whether it has had a consumer other than Warren's own.
     private(set) var hadApplication = false
     /// Rises with each consumer that was not there at the reading before.
     private(set) var arrivals = Timeline<Int>()
+
+    /// The connection of the last consumer for which that was listed. Its heartbeat is in seconds, and 0 if it has none.
+    var lastConnection: (user: String?, heartbeat: Int?)?
 
     init(at now: Seconds) { firstSeen = now }
 
@@ -133,6 +138,7 @@ struct QueueRecord: Sendable {
     private mutating func record(consumerCount count: Int?, at now: Seconds) {
         consumerCount = count ?? consumerCount
         if count ?? 0 > 0 { consumedAt = now }
+        if count == 0 { unconsumedAt = now }
     }
 }
 

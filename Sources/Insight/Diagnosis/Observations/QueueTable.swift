@@ -128,6 +128,14 @@ struct QueueTable: Sendable {
         records[id]?.record(alone: queue, past: past, at: now)
     }
 
+    mutating func noteConnections(_ connection: (ConsumerInfo) -> ConnectionInfo?) {
+        for index in records.values.indices {
+            if let found = records.values[index].consumers?.compactMap(connection).first {
+                records.values[index].lastConnection = (found.user, found.timeout)
+            }
+        }
+    }
+
     mutating func forgetHistories() {
         for index in records.values.indices { records.values[index].forgetHistory() }
     }

@@ -6,6 +6,8 @@ package enum Reading: Sendable, Codable {
     /// Whether the broker answers; the text says why it does not.
     case contact(failure: String?)
     case nodes([NodeReport])
+    /// The figures of the running nodes.
+    case resources([NodeResources])
     /// The nodes that have an alarm, for a user who may not list the nodes.
     case alarms([NodeReport])
     case overview(Overview)
@@ -29,6 +31,9 @@ package enum Reading: Sendable, Codable {
     case federationLinks([FederationLink])
     case streamReaders([StreamReader])
     case streamPublishers([StreamPublisher])
+    case logins([RefusedLogins])
+    /// Those that expire within ``Diagnosis/certificateNoticeDays``.
+    case certificates([ExpiringCertificate])
     /// A list could not be read. The text says why, and what to do about it.
     case failed(Source, reason: String)
     /// All lists that the broker should have sent by now, and has not.
@@ -38,6 +43,8 @@ package enum Reading: Sendable, Codable {
     case queue(QueueInfo, past: KeptCounters?)
     case channelPast(String, KeptCounters)
     case vhostPast(String, KeptCounters)
+    case nodePast(String, KeptCounters)
+    case writeAheadLog(node: String, WriteAheadLog)
     case userConnections(String, [ConnectionInfo])
     case links(connection: String, [Link])
     /// The broker refused a request, or its object is gone.
@@ -48,7 +55,7 @@ package enum Reading: Sendable, Codable {
     /// The list that it has; nil for any other reading.
     package var source: Source? {
         switch self {
-        case .nodes: .nodes
+        case .nodes, .resources: .nodes
         case .overview: .overview
         case .vhosts: .vhosts
         case .queues, .counts: .queues
@@ -64,7 +71,10 @@ package enum Reading: Sendable, Codable {
         case .federationLinks: .federationLinks
         case .streamReaders: .streamReaders
         case .streamPublishers: .streamPublishers
-        case .broker, .contact, .alarms, .failed, .queue, .channelPast, .vhostPast, .userConnections, .links,
+        case .logins: .logins
+        case .certificates: .certificates
+        case .broker, .contact, .alarms, .failed, .queue, .channelPast, .vhostPast, .nodePast, .writeAheadLog,
+            .userConnections, .links,
             .unanswered, .backlogs, .overdue, .detailFailed:
             nil
         }
@@ -79,6 +89,7 @@ package enum Source: String, CaseIterable, Sendable, Codable {
     case federationLinks = "federation links"
     case streamReaders = "stream readers"
     case streamPublishers = "stream publishers"
+    case logins, certificates
 }
 
 /// What the rules must know about a broker as a product, and about the user.

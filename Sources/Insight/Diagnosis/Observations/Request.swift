@@ -6,6 +6,8 @@ package enum Request: Hashable, Sendable, Codable {
     case queue(QueueID)
     case channelPast(String)
     case vhostPast(String)
+    case nodePast(String)
+    case writeAheadLog(node: String)
     case userConnections(String)
     /// The links of an AMQP 1.0 connection.
     case links(connection: String)
@@ -34,7 +36,7 @@ package enum Request: Hashable, Sendable, Codable {
         var isUrgent: Bool { rank < .idle }
     }
 
-    /// A request about a client, which may be repeated.
+    /// A request about a client or a node, which may be repeated.
     struct ClientQuestion {
         let request: Request
         /// Whether a verdict must wait for it.
@@ -45,8 +47,8 @@ package enum Request: Hashable, Sendable, Codable {
     /// Whether it is asked again and again, to follow a client over time.
     package var isRepeated: Bool {
         switch self {
-        case .queue, .channelPast, .vhostPast: false
-        case .userConnections, .links: true
+        case .queue, .channelPast, .vhostPast, .nodePast: false
+        case .userConnections, .links, .writeAheadLog: true
         }
     }
 
@@ -74,7 +76,8 @@ package enum Request: Hashable, Sendable, Codable {
 
     static func aboutClients(_ facts: Facts) -> [ClientQuestion] {
         guard facts.observed.broker?.isRabbitMQ == true else { return [] }
-        return (channels(facts) + vhosts(facts)).map { ClientQuestion(request: $0) } + links(facts) + users(facts)
+        return (channels(facts) + vhosts(facts)).map { ClientQuestion(request: $0) } + nodes(facts) + links(facts)
+            + users(facts)
     }
 
     static func suspects(_ facts: Facts) -> [Suspect] {
@@ -157,6 +160,19 @@ package enum Request: Hashable, Sendable, Codable {
         facts.observed.vhosts.values.filter { !$0.hasPast && $0.history.last?.unroutable ?? 0 > 0 }.map(\.info.name)
             .sorted()
             .map(Request.vhostPast)
+    }
+
+    /// The past of each node is read once. Its write-ahead log is read while the node is short of memory or disk space.
+    private static func nodes(_ facts: Facts) -> [ClientQuestion] {
+        facts.observed.resources.sorted { $0.key < $1.key }.compactMap { name, node in
+            guard node.latest.memory != nil else { return nil }
+            guard node.hasPast else { return ClientQuestion(request: .nodePast(name)) }
+            let subject = BrokerObject(.node, name)
+            guard facts.isOpen(.diskLow, subject) || facts.isOpen(.memoryLow, subject) else { return nil }
+            return ClientQuestion(
+                request: .writeAheadLog(node: name), isUrgent: node.logAskedAt == nil,
+                dueAt: (node.logAskedAt ?? -.infinity) + facts.periods.recent)
+        }
     }
 
     /// While connections are being opened, the users are asked in turn, and those with short-lived ones every time.

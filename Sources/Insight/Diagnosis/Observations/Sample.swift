@@ -76,7 +76,7 @@ struct Sample: Hashable, Sendable {
 
 extension Timeline<Sample> {
     /// An answer may come from a cache that is this much older than the one before.
-    private static let cacheAge: Seconds = 30
+    static let cacheAge: Seconds = 30
 
     /// A listed figure is up to this many steps older than the broker's newest sample.
     private static let maxListedAge = 1.5

@@ -65,6 +65,12 @@ struct Timeline<Value: Equatable & Sendable>: Sendable {
         return rows[first...].prefix { $0.time <= end - to }.map(\.value)
     }
 
+    /// The values in each third of the last seconds, the oldest first; empty if they were not all observed.
+    func valuesByThird(over window: Seconds) -> [[Value]] {
+        guard span >= window else { return [] }
+        return [3.0, 2, 1].map { values(from: window * $0 / 3, to: window * ($0 - 1) / 3) }
+    }
+
     /// For how long a condition has held without a break; 0 if it does not hold now.
     func duration(while condition: (Value) -> Bool) -> Seconds {
         rows.reversed().prefix { condition($0.value) }.last.map { end - $0.time } ?? 0
@@ -92,7 +98,18 @@ extension Timeline<Int> {
     /// How much the value has changed in the last seconds, or since the start.
     func change(over window: Seconds) -> Int { (last ?? 0) - (value(ago: window) ?? 0) }
 
-    /// The same per second. The change is that since the last sample before the window.
+    /// The difference to another counter at the times of this one's samples.
+    func subtracting(_ other: Self) -> Self {
+        var difference = Self()
+        for row in rows where row.until >= other.start {
+            for time in [Swift.max(row.time, other.start), row.until] {
+                difference.append(row.value - (other.value(ago: other.end - time) ?? 0), at: time)
+            }
+        }
+        return other.rows.isEmpty ? self : difference
+    }
+
+    /// The change over the last seconds, per second. The change is that since the last sample before the window.
     func rate(over window: Seconds) -> Double {
         let seenAt = rows.last { $0.time <= end - window }.map { Swift.min($0.until, end - window) } ?? start
         return Double(change(over: window)) / Swift.max(1, end - seenAt)
@@ -131,8 +148,11 @@ extension Timeline<Int> {
     }
 
     /// For how long it has not fallen.
-    var notFallenFor: Seconds {
-        let fall = rows.indices.dropFirst().last { rows[$0].value < rows[$0 - 1].value }
+    var notFallenFor: Seconds { notFallenFor(byMoreThan: 0) }
+
+    /// For how long it has not fallen by more than some amount from one sample to the next.
+    func notFallenFor(byMoreThan amount: Int) -> Seconds {
+        let fall = rows.indices.dropFirst().last { rows[$0].value < rows[$0 - 1].value - amount }
         return end - (fall.map { rows[$0].time } ?? start)
     }
 }

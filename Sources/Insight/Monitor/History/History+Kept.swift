@@ -32,7 +32,7 @@ extension TrackedObject {
             ObjectPoint(
                 time: time, incoming: figures[.publish], outgoing: figures[.deliver], confirmed: figures[.confirm],
                 acknowledged: figures[.ack])
-        case .node: ObjectPoint(time: time, level: figures[.memory])
+        case .node: ObjectPoint(time: time, level: figures[.memory], freeDisk: figures[.freeDisk])
         }
     }
 }

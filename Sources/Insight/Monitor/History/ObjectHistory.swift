@@ -25,6 +25,8 @@ package struct ObjectPoint: Hashable, Sendable {
     package var acknowledged: Double?
     /// How full the object is: a channel's unacknowledged deliveries, a node's memory in octets.
     package var level: Double?
+    /// A node's free disk space in bytes.
+    package var freeDisk: Double?
 }
 
 extension TrackedObject {
@@ -49,7 +51,7 @@ extension TrackedObject {
     }
 
     static func point(_ node: NodeInfo, at time: Duration) -> ObjectPoint {
-        ObjectPoint(time: time, level: node.memUsed.map(Double.init))
+        ObjectPoint(time: time, level: node.memUsed.map(Double.init), freeDisk: node.diskFree.map(Double.init))
     }
 }
 

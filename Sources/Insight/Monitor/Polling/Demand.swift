@@ -55,8 +55,11 @@ struct Demand: Equatable, Sendable {
             isPolled($0) && $0.isSupported(by: broker.capabilities)
         }
         var needs = resources.compactMap { resource in
-            query(for: resource, broker).map {
-                Need(query: $0, priority: priority(of: resource), pace: pace(of: resource, broker), resource: resource)
+            let isReadOnce = resource == .detail && opened?.isReadOnce == true
+            return query(for: resource, broker).map {
+                Need(
+                    query: $0, priority: priority(of: resource), pace: isReadOnce ? nil : pace(of: resource, broker),
+                    resource: resource)
             }
         }
         if broker.shared.contains(.wiring), visible.contains(.wiring) {

@@ -135,7 +135,9 @@ struct MonitorCore: Sendable {
         case .refresh:
             store.queueList.refusedUntil = .zero
             scheduler.refresh(at: now) { need, interval in
-                guard let pace = need.pace, let interval else { return need.query == .capabilities }
+                guard let pace = need.pace, let interval else {
+                    return need.query == .capabilities || need.resource == .detail
+                }
                 // A hidden list that is too costly for its usual interval waits for its turn.
                 return need.priority < .background || interval <= pace.interval
             }

@@ -221,7 +221,8 @@ struct Store: Sendable {
             sample.interval = slot.interval ?? sample.interval
             sample.error = slot.error ?? (resource == .queues ? queueList.filterError : nil)
             if let sampledAt = sample.sampledAt {
-                let expiry = demand.isPaused ? nil : scheduler.expiry(ofAnswerAt: sampledAt, interval: sample.interval)
+                let isRepeated = !demand.isPaused && !(resource == .detail && demand.opened?.isReadOnce == true)
+                let expiry = isRepeated ? scheduler.expiry(ofAnswerAt: sampledAt, interval: sample.interval) : nil
                 sample.isStale = slot.failures >= PollingLimits.missedRefreshes || expiry.map { $0 <= now } == true
                 if let expiry, expiry > now, demand.isOnScreen(resource) { expiries.append(expiry) }
             }

@@ -42,6 +42,10 @@ extension Source {
             }
         case .streamReaders: return try await rabbitMQ?.streamReaders().map(Reading.streamReaders)
         case .streamPublishers: return try await rabbitMQ?.streamPublishers().map(Reading.streamPublishers)
+        case .logins: return try await rabbitMQ?.refusedLogins().map(Reading.logins)
+        case .certificates:
+            return try await rabbitMQ?.certificates(expiringWithinDays: Diagnosis.certificateNoticeDays).map(
+                Reading.certificates)
         }
     }
 
@@ -77,6 +81,10 @@ extension Request {
             return .queue(queue, past: past)
         case .channelPast(let name): return .channelPast(name, try await rabbitMQ.past(ofChannel: name))
         case .vhostPast(let name): return .vhostPast(name, try await rabbitMQ.past(ofVhost: name))
+        case .nodePast(let name): return .nodePast(name, try await rabbitMQ.past(ofNode: name))
+        case .writeAheadLog(let name):
+            return await rabbitMQ.writeAheadLog(ofNode: name).map { .writeAheadLog(node: name, $0) }
+                ?? .unanswered(self)
         case .userConnections(let user): return .userConnections(user, try await rabbitMQ.connections(ofUser: user))
         case .links(let name): return .links(connection: name, Link.all(in: try await endpoint.sessions(of: name)))
         }
@@ -92,6 +100,8 @@ extension Source {
         case .federationLinks: .federationLinks([])
         case .streamReaders: .streamReaders([])
         case .streamPublishers: .streamPublishers([])
+        case .logins: .logins([])
+        case .certificates: .certificates([])
         default: .failed(self, reason: "the broker does not provide this list")
         }
     }

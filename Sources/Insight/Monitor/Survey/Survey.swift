@@ -168,7 +168,7 @@ struct Survey: Sendable {
         options.observer?(.record(reading, at: now / .seconds(1)))
         diagnosis.record(reading, at: now / .seconds(1))
         switch reading {
-        case .overview, .userConnections, .links: if isEarly(at: now) { hasNews = true }
+        case .overview, .resources, .logins, .userConnections, .links: if isEarly(at: now) { hasNews = true }
         default: hasNews = true
         }
     }
@@ -234,6 +234,7 @@ extension Answer {
         case .readings(let readings): readings
         case .absent(let source): [source.empty]
         case .overview(let overview): [.overview(overview)]
+        case .nodes(let nodes): [.resources(nodes.filter { $0.running != false }.map(NodeResources.init))]
         case .vhosts(let vhosts): [.vhosts(vhosts)]
         case .counts(let counted?): [.counts(counted.counts.entries)]
         case .queues(let page) where page.isComplete: [.queues(page.items)]
@@ -277,10 +278,11 @@ extension Source {
     fileprivate var interval: Duration {
         switch self {
         case .overview, .nodes, .vhosts, .queues, .exchanges, .channels: .seconds(10)
-        case .connections, .shovels, .federationLinks, .streamReaders, .streamPublishers: .seconds(15)
+        case .connections, .shovels, .federationLinks, .streamReaders, .streamPublishers, .logins: .seconds(15)
         case .consumers: .seconds(25)
         case .bindings: .seconds(30)
         case .policies, .limits, .settings: .seconds(60)
+        case .certificates: .seconds(300)
         }
     }
 }

@@ -37,6 +37,8 @@ package struct KeptSample: Hashable, Sendable {
         case unacknowledged = "messages_unacknowledged"
         /// A node's memory, octets.
         case memory = "mem_used"
+        /// A node's free disk space, bytes.
+        case freeDisk = "disk_free"
         /// Publishes per second.
         case publish
         /// Confirms per second.

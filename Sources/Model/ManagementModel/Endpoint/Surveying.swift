@@ -14,6 +14,21 @@ package protocol Surveying: Sendable {
     /// The samples of a virtual host's last ten minutes.
     func past(ofVhost name: String) async throws(EndpointError) -> KeptCounters
 
+    /// The samples of a node's memory, free disk space and file descriptors. Those from before its start are 0.
+    func past(ofNode name: String) async throws(EndpointError) -> KeptCounters
+
+    /// Nil without the node's Prometheus metrics, and before RabbitMQ 4.3.
+    func writeAheadLog(ofNode name: String) async -> WriteAheadLog?
+
+    /// It is costly for a node with many connections or queues.
+    func memoryBreakdown(ofNode name: String) async throws(EndpointError) -> MemoryBreakdown
+
+    /// The certificates of the answering node that expire within some days, or have expired; nil if the broker cannot tell.
+    func certificates(expiringWithinDays days: Int) async throws(EndpointError) -> [ExpiringCertificate]?
+
+    /// For each running node and each protocol; nil if the broker does not count them, or the user may not know.
+    func refusedLogins() async throws(EndpointError) -> [RefusedLogins]?
+
     /// The connections that a user has now, each with only its name, vhost, user and node. Unlike the list of connections,
     /// this has those that were opened in the last seconds.
     func connections(ofUser name: String) async throws(EndpointError) -> [ConnectionInfo]

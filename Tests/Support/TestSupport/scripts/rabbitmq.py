@@ -310,7 +310,7 @@ class Cluster:
         starting = {}
         while True:
             # A cluster is there to lose nodes; a server alone that ends by itself has failed.
-            if len(self.nodes) == 1 and self.nodes[0].process.poll() is not None:
+            if len(self.nodes) == 1 and self.nodes[0].process and self.nodes[0].process.poll() is not None:
                 sys.exit("RabbitMQ ended by itself:\n" + self.nodes[0].last_words())
             for verb, number in holder.commands:
                 node = self.nodes[int(number) - 1]

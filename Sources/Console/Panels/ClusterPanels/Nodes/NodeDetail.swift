@@ -37,3 +37,57 @@ extension ObjectDetail {
         add("processors", node.processors.map(\.grouped))
     }
 }
+
+extension ObjectDetail {
+    /// Parts with a smaller share of the memory are left out.
+    private static let minMemoryShare = 0.02
+
+    /// RabbitMQ's categories in plain words. The rest is "other".
+    private static let memoryCategories = [
+        "connection_readers": "connections", "connection_writers": "connections", "connection_channels": "connections",
+        "connection_other": "connections", "queue_procs": "classic queues", "queue_slave_procs": "classic queues",
+        "msg_index": "classic queues", "quorum_queue_procs": "quorum queues", "quorum_queue_dlx_procs": "quorum queues",
+        "quorum_ets": "quorum queues", "stream_queue_procs": "streams", "stream_queue_replica_reader_procs": "streams",
+        "stream_queue_coordinator_procs": "streams", "mgmt_db": "statistics", "metrics": "statistics",
+        "plugins": "plugins",
+        "mnesia": "definitions", "metadata_store": "definitions", "metadata_store_ets": "definitions", "code": "code",
+        "allocated_unused": "unused", "reserved_unallocated": "unused",
+    ]
+
+    /// Who holds message bodies, by the category that refers to them.
+    private static let bodyHolders = [
+        "connection_channels": "bodies in channels", "connection_writers": "bodies to be sent",
+        "connection_readers": "bodies being read", "queue_procs": "bodies in queues",
+        "queue_slave_procs": "bodies in queues",
+        "quorum_queue_procs": "bodies in queues",
+    ]
+
+    /// Adds the largest parts of a node's memory.
+    mutating func add(memoryUse sample: Sample<Detail>, _ state: any PanelContext) {
+        let age = sample.age(at: state.viewedAt).map { ", \(Figures.wholeAge($0)) ago" } ?? ""
+        head("MEMORY USE" + age)
+        guard let breakdown = sample.value?.memory, !breakdown.categories.isEmpty else {
+            return add(
+                "not known",
+                sample.error?.reason ?? (sample.value == nil ? "reading …" : "the broker does not report it"), .dim)
+        }
+        var parts: [String: Int] = [:]
+        var unheld = breakdown.categories["binary"] ?? 0
+        for (category, bytes) in breakdown.binaries.sorted(by: { ($0.value, $0.key) > ($1.value, $1.key) }) {
+            guard let holder = Self.bodyHolders[category] else { continue }
+            // Several processes may refer to the same body.
+            let own = min(bytes, unheld)
+            parts[holder, default: 0] += own
+            unheld -= own
+        }
+        parts["other bodies"] = unheld
+        for (category, bytes) in breakdown.categories where category != "binary" {
+            parts[Self.memoryCategories[category] ?? "other", default: 0] += bytes
+        }
+        let total = Double(max(1, parts.values.reduce(0, +)))
+        for (name, bytes) in parts.sorted(by: { ($0.value, $0.key) > ($1.value, $1.key) }) {
+            let share = Double(bytes) / total
+            if share >= Self.minMemoryShare { add(name, "\(Figures.bytes(bytes)) (\(Figures.percent(share))%)") }
+        }
+    }
+}

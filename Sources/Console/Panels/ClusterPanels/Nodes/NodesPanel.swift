@@ -19,11 +19,36 @@ package struct NodesPanel: ListPanel {
 
     package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
         let node = state.monitor.listedNodes.value?.first { $0.name == ref.id.name }
-        return node.map { ObjectDetail($0, NodeContext(state.monitor), stop: StopAnswer(ref.id.name, state.monitor)) }
+        var detail = node.map {
+            ObjectDetail($0, NodeContext(state.monitor), stop: StopAnswer(ref.id.name, state.monitor))
+        }
+        if state.list.opened == ref, request(ref, state) != nil { detail?.add(memoryUse: state.monitor.detail, state) }
+        return detail
+    }
+
+    /// Only RabbitMQ tells what uses its memory. A node that is away would let the request hang.
+    package static func request(_ ref: ObjectRef, _ state: any PanelContext) -> DetailTarget? {
+        let monitor = state.monitor
+        guard monitor.capabilities?.product == .rabbitMQ, !monitor.isRecorded,
+            monitor.cluster[ref.id.name]?.isAway != true
+        else { return nil }
+        return .node(ref.id.name)
     }
 
     package static func charts(_ ref: ObjectRef, _ monitor: MonitorState) -> [TimeChart] {
-        [TimeChart("Memory", subject: .node(ref.id.name), [memory(of: ref.id.name, titled: "memory", .meter, monitor)])]
+        let name = ref.id.name
+        let node = monitor.nodes.value?.first { $0.name == name }
+        let points = monitor.history.object(.node(name))
+        func limit(_ title: String, _ bytes: Int?) -> TimeChart.Series {
+            TimeChart.Series(title, .dim, points, at: \.time, { _ in bytes.map(Double.init) }, .bytes)
+        }
+        let free = TimeChart.Series("free disk", .meter, points, at: \.time, \.freeDisk, .bytes)
+        return [
+            TimeChart(
+                "Memory", subject: .node(name),
+                [memory(of: name, titled: "memory", .meter, monitor), limit("memory limit", node?.memLimit)]),
+            TimeChart("Disk", [free, limit("disk limit", node?.diskFreeLimit)]),
+        ]
     }
 
     /// The memory of every node stands on one scale, so that the odd one shows.

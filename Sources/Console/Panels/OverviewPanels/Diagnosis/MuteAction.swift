@@ -32,7 +32,7 @@ extension Action {
             let (time, now) = (muteTimes[place], state.wallTime)
             let end = time.seconds.map { now + $0 }
             return [
-                .mute { for problem in line.problems { $0.mute(problem, until: end, now: now) } },
+                .mute { for problem in line.problemsOfSubject { $0.mute(problem, until: end, now: now) } },
                 .note("\(what) is muted \(time.text), unless it gets worse"),
             ]
         }

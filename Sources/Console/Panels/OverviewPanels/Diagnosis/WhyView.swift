@@ -86,7 +86,6 @@ struct WhyView {
         ObjectDetailView.draw(
             detail, [top..<detail.lines.count], selected: selected, state, in: TitledBox.inside(area), &canvas)
         guard let chart, chartHeight > 0 else { return }
-        let isRate = [.acks, .publishes, .unroutable, .losses, .redeliveries].contains(chart.figure)
         let line = Plot.Line(chart.figure.rawValue, chart.values.last ?? nil, chart.figure.role) { count in
             (0..<count).map { chart.values.isEmpty ? nil : chart.values[$0 * chart.values.count / count] }
         }
@@ -95,19 +94,25 @@ struct WhyView {
             state.clock.time(
                 state.monitor.wallClock + chart.end - (chart.end - chart.start) * ($0 / ChartSpan.minute.length))
         }
-        let plot = Plot([line], isRate ? .perSecond : .count)
+        let plot = Plot([line], chart.figure.unit)
         let below = Rect(column: 0, row: area.rows, columns: area.columns, rows: plot.isConstant ? 3 : chartHeight)
         canvas.draw(TitledBox("History"), in: below) { plot.draw(in: Rect($0.size), axis: axis, &$0) }
     }
 }
 
 extension Chart.Figure {
+    fileprivate var unit: ChartUnit {
+        if isRate { return .perSecond }
+        return isBytes ? .bytes : .count
+    }
+
     fileprivate var role: ThemeRole {
         switch self {
+        case .memory, .freeDisk, .descriptors: .meter
         case .ready, .lag, .queues, .channels: .depth
         case .unacked, .uncommitted: .unacked
         case .acks: .ack
-        case .publishes, .unroutable, .losses: .publish
+        case .publishes, .unroutable, .losses, .refusals: .publish
         case .redeliveries: .deliver
         }
     }

@@ -3,7 +3,7 @@ package import WarrenMessagesModel
 
 /// What the messages of one group have in common.
 package enum Grouping: Hashable, Sendable {
-    /// Of a failed message its reason, its origin and the error that a consumer has noted; of any other message its key.
+    /// Of a failed message its task, its reason, its origin and the error that a consumer has noted; of any other message its key.
     case cause
     /// ``ReadMessage/value(named:)``.
     case value(String)
@@ -25,7 +25,8 @@ package enum Grouping: Hashable, Sendable {
         let failure = message.failure.map { failure in
             "\(failure.reason ?? "dead-lettered") from \(failure.originName)"
         }
-        return (failure ?? "key \(message.key.isEmpty ? "(empty)" : message.routingKey)")
-            + (message.error.map { ": " + $0 } ?? "")
+        let key = "key \(message.key.isEmpty ? "(empty)" : message.routingKey)"
+        let parts = [message.task, failure].compactMap { $0 }
+        return (parts.isEmpty ? key : parts.joined(separator: " ")) + (message.error.map { ": " + $0 } ?? "")
     }
 }

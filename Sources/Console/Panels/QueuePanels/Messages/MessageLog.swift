@@ -7,6 +7,9 @@ package struct MessageLog: Sendable {
     package struct Entry: Sendable {
         package let number: Int
         package let message: ReadMessage
+        /// Kept because they may be in a JSON body, which is too slow to decode for each frame.
+        package let task: String?
+        package let failure: MessageFailure?
         package fileprivate(set) var group: String
     }
 
@@ -66,7 +69,9 @@ package struct MessageLog: Sendable {
 
     package mutating func append(_ messages: [ReadMessage]) {
         for message in messages {
-            let entry = Entry(number: received, message: message, group: grouping.label(of: message))
+            let entry = Entry(
+                number: received, message: message, task: message.task, failure: message.failure,
+                group: grouping.label(of: message))
             (received, weight) = (received + 1, weight + message.weight)
             if filter.matches(message) { rows.append(entry) } else { hidden.append(entry) }
         }
@@ -133,7 +138,11 @@ package struct MessageLog: Sendable {
 
     mutating func setGrouping(_ grouping: Grouping) {
         self.grouping = grouping
-        rearrange { Entry(number: $0.number, message: $0.message, group: grouping.label(of: $0.message)) }
+        rearrange { entry in
+            var regrouped = entry
+            regrouped.group = grouping.label(of: entry.message)
+            return regrouped
+        }
     }
 
     /// Drops the messages that have left their queue.

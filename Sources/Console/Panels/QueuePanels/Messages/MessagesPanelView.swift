@@ -142,14 +142,15 @@ enum MessagesPanelView {
             case .queue: ("#", true, .dim, { "\($0.number + 1)" })
             }
         let key: Cells = (
-            "KEY", false, .text, { String(decoding: $0.message.failure?.keys.first ?? $0.message.key, as: UTF8.self) }
+            "KEY", false, .text, { String(decoding: $0.failure?.keys.first ?? $0.message.key, as: UTF8.self) }
         )
         let size: Cells = ("SIZE", true, .dim, { Figures.bytes($0.message.size) })
         guard feed.isQueue || feed.file != nil else { return [place, key, size] }
         let age: Cells = ("AGE", true, .dim, { Figures.age($0.message.since.map { .seconds(now - $0) }) })
-        let why: Cells = ("WHY", false, .text, { $0.message.failure?.reason ?? "" })
-        let from: Cells = ("FROM", false, .text, { $0.message.failure?.originName ?? "" })
-        return [place, age, why, from, size, key]
+        let why: Cells = ("WHY", false, .text, { $0.failure?.reason ?? "" })
+        let from: Cells = ("FROM", false, .text, { $0.failure?.originName ?? "" })
+        let task: Cells = ("TASK", false, .text, { $0.task ?? "" })
+        return [place, age, task, why, from, size, key]
     }
 
     /// Fills the canvas with the heads and the rows.

@@ -74,7 +74,7 @@ enum QueueRows {
             $0.written { fitted($0.unackedText + ($0.isStalled ? "!" : "")) }.styled(.warning, if: \.isStalled)
         },
         .init(
-            .number("IN/s", 6, 2, "messages published into it per second; – if not reported") {
+            .number("IN/s", 5, 2, "messages published into it per second; – if not reported") {
                 $0.rate(\.publish)
             }.field("in")
                 .dimmedIfZero, by: .publishRate

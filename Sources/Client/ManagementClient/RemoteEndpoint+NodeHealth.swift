@@ -1,0 +1,87 @@
+import Foundation
+import NIOHTTP1
+import Synchronization
+package import WarrenManagementModel
+
+/// The parts of ``Surveying`` that concern a node itself.
+extension RemoteEndpoint {
+    /// From `ra_metrics`.
+    package func writeAheadLog(ofNode name: String) async -> WriteAheadLog? {
+        await readings(.raft, on: [name]).first?.writeAheadLog
+    }
+
+    /// `GET /api/nodes/NAME?memory=true&binary=true`.
+    package func memoryBreakdown(ofNode name: String) async throws(EndpointError) -> MemoryBreakdown {
+        try await get(
+            "/api/nodes/\(name.percentEncoded)?memory=true&binary=true", "the memory of node '\(name)'",
+            tag: "monitoring")
+    }
+
+    /// `GET /api/health/checks/certificate-expiration/DAYS/days`.
+    package func certificates(expiringWithinDays days: Int) async throws(EndpointError) -> [ExpiringCertificate]? {
+        var request = Transport.Request(
+            method: .GET, path: "/api/health/checks/certificate-expiration/\(days)/days", resource: "the certificates",
+            tagNeeded: "management")
+        request.answeringStatus = 503
+        do throws(EndpointError) {
+            let check: CertificateCheck = try Transport.decode(try await perform(request), what: request.resource)
+            return check.certificates
+        } catch .notFound {
+            return nil
+        }
+    }
+
+    /// `GET /api/auth/attempts/NODE` for each node that has a listener.
+    package func refusedLogins() async throws(EndpointError) -> [RefusedLogins]? {
+        guard try await capabilities().user?.has(.monitoring) != false else { return nil }
+        var all: [RefusedLogins] = []
+        for node in recent.withLock({ $0.overview?.listeningNodes }) ?? [] {
+            do throws(EndpointError) {
+                let counts: [LoginAttempts] = try await get(
+                    "/api/auth/attempts/\(node.percentEncoded)", "the logins of node '\(node)'", tag: "monitoring")
+                all += counts.map { RefusedLogins(node: node, protocol: $0.protocol, count: $0.failed) }
+            } catch .notFound {
+                // The node has just stopped, or the broker does not count logins.
+            }
+        }
+        return all
+    }
+}
+
+private struct LoginAttempts: Decodable {
+    let `protocol`: String
+    let failed: Int
+
+    enum CodingKeys: String, CodingKey {
+        case `protocol`
+        case failed = "auth_attempts_failed"
+    }
+}
+
+/// The answer of the health check. A failed one lists the listeners whose certificate or whose authority's certificate expires.
+struct CertificateCheck: Decodable {
+    private var expired: [[String: JSONValue]]?
+
+    var certificates: [ExpiringCertificate] {
+        (expired ?? []).flatMap { listener in
+            ["certfile", "cacertfile"].compactMap { key -> ExpiringCertificate? in
+                guard case .array(let dates)? = listener[key + "_expires_on"], !dates.isEmpty else { return nil }
+                return ExpiringCertificate(
+                    node: listener["node"]?.stringValue ?? "", port: listener["port"]?.integerValue,
+                    file: listener[key]?.stringValue ?? "",
+                    expiresAt: dates.compactMap(\.stringValue).compactMap(Self.time).min())
+            }
+        }
+    }
+
+    /// Reads a time in UTC such as "2027-01-04 6:53:14". RabbitMQ does not pad the hour.
+    private static func time(_ text: String) -> Double? {
+        let numbers = text.split { !$0.isNumber }.compactMap { Int16($0) }.map(Int.init)
+        guard numbers.count == 6 else { return nil }
+        let parts = DateComponents(
+            calendar: Calendar(identifier: .gregorian), timeZone: .gmt, year: numbers[0], month: numbers[1],
+            day: numbers[2],
+            hour: numbers[3], minute: numbers[4], second: numbers[5])
+        return parts.date?.timeIntervalSince1970
+    }
+}

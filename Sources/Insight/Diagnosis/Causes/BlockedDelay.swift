@@ -1,0 +1,47 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// Nothing leaves a delay queue whose messages have their own expirations. Only the message at the head of a queue expires, so
+/// one with a long expiration holds back all behind it (RabbitMQ, "Time-to-Live and Expiration": caveats).
+struct BlockedDelay: Rule {
+    static let kind = Problem.Kind.blockedDelay
+    static let layer = Layer.cause
+    static let explains: Set<Problem.Kind> = [.workWaits]
+
+    let ready: Int
+    let blockedSeconds: Seconds
+    /// How long messages used to wait; nil if none was seen to leave.
+    let usualSeconds: Seconds?
+    let targets: [String]
+
+    static func find(in facts: Facts) -> [Finding] {
+        facts.queues.compactMap { queue in
+            guard let delayed = queue.waiting?.delayed else { return nil }
+            return Self(
+                ready: queue.latest.ready, blockedSeconds: delayed.seconds, usualSeconds: delayed.usualSeconds,
+                targets: queue.deadLetterTargets.map(\.id.name)
+            ).finding(.warning, queue.object, lasted: delayed.seconds, chart: (.ready, queue.ready))
+        }
+    }
+
+    var summary: String {
+        "a first message with a long TTL \(usualSeconds == nil ? "may hold" : "holds") back \((ready - 1).counting("message")): none has left for \(blockedSeconds.asAge)"
+    }
+
+    var evidence: [String] {
+        ["This delay queue has no TTL of its own, and only the message at its head can expire."]
+            + (usualSeconds.map { ["Previously, messages left it after about \($0.asAge)."] } ?? [])
+    }
+
+    var outlook: String? {
+        "\(targets.isEmpty ? "Its target" : targets.listed) gets nothing until the first message expires, "
+            + "and then everything at once."
+    }
+
+    var remedies: [Remedy] {
+        [
+            Remedy(.browse, "Look at the first message, and move it to a queue of its own."),
+            Remedy("Use a separate queue with its own TTL for each delay."),
+        ]
+    }
+}

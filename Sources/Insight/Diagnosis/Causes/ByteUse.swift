@@ -1,0 +1,280 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// What probably holds the bytes of a node that is short of memory or disk space, and what frees them.
+///
+/// No figure gives the disk use of a queue or the memory of a connection. So the sizes are estimated from figures that the lists
+/// have anyway, and the largest holder is named if it accounts for a good part of the growth.
+struct ByteUse: Sendable {
+    enum Resource: Sendable { case memory, disk }
+
+    enum Holder: Sendable {
+        /// A purge is worth its loss only if the largest queue alone holds enough.
+        case queues(largest: QueueID, messages: Int, isWorthPurging: Bool)
+        case transaction(Client, messages: Int)
+        /// A consumer with automatic acks, whose deliveries wait in the node until it reads them.
+        case slowReader(Client, queue: QueueID)
+        case stream(QueueID)
+        case writeAheadLog(WriteAheadLog)
+    }
+
+    private typealias Candidate = (holder: Holder, bytes: Double)
+
+    /// A holder is named if it has this share of the bytes in question. The estimates are rough.
+    private static let minShare = 1.0 / 3
+    /// Where no growth was seen, at least so many bytes are in question.
+    private static let minBytes = 60_000_000.0
+    /// And at least this share of a node's memory. The runtime has much of the rest.
+    private static let minMemoryShare = 0.3
+    /// A purge does not help if all queues together have less than this share of the bytes in question.
+    private static let negligibleShare = 0.1
+    /// The write-ahead log also has a copy of what the queues hold. It is to blame if it is this many times as large.
+    private static let logMargin = 3.0
+
+    let resource: Resource
+    /// Nil if it is not known.
+    let holder: Holder?
+    let heldBytes: Double
+    /// What all queues hold, if that is known to be too little to matter.
+    let queueBytes: Double?
+    let hasQuorumQueues: Bool
+    private let raising: Remedy
+
+    /// - Parameter grown: By how many bytes the use has grown.
+    init(_ resource: Resource, on node: String, grown: Int, _ facts: Facts) {
+        let record = facts.observed.resources[node]
+        let memory = resource == .memory ? Double(record?.latest.memory?.level ?? 0) : 0
+        let inQuestion = max(Double(grown), Self.minBytes, Self.minMemoryShare * memory)
+        let least = Self.minShare * inQuestion
+
+        let all = facts.queues(on: node)
+        let queues = Self.queues(all.filter { $0.record.type != .stream }, resource, worthPurgingFrom: least)
+        let inQueues = queues?.bytes ?? 0
+        let log = record?.writeAheadLog.map { (holder: Holder.writeAheadLog($0), bytes: Double($0.size)) }
+        let stored = log?.bytes ?? 0 >= Self.logMargin * inQueues || inQueues < least ? nil : queues
+        let sizes = facts.meanMessageSizes
+        let others =
+            resource == .memory
+            ? Self.transactions(on: node, facts) + Self.slowReaders(on: node, sizes, facts) : Self.streams(all, sizes)
+        let largest = (others + [stored].compactMap { $0 }).filter { $0.bytes >= least }.max { $0.bytes < $1.bytes }
+        let found = facts.findsCauses ? largest ?? log.flatMap { $0.bytes >= least ? $0 : nil } : nil
+
+        self.resource = resource
+        holder = found?.holder
+        heldBytes = found?.bytes ?? 0
+        let isComplete =
+            !facts.observed.isScreened && facts.has(.queues)
+            && !facts.observed.vhosts.values.contains(where: \.info.isClosed)
+        queueBytes = isComplete && inQueues < Self.negligibleShare * inQuestion ? inQueues : nil
+        hasQuorumQueues = all.contains { $0.record.type == .quorum }
+        raising = Self.raising(resource, facts)
+    }
+
+    // MARK: Estimates
+
+    private static func queues(_ queues: [QueueFacts], _ resource: Resource, worthPurgingFrom least: Double)
+        -> Candidate?
+    {
+        func bytes(_ queue: QueueFacts) -> Double {
+            let bodies = Double(queue.record.info?.messageBytes.asCount ?? 0)
+            let own = Double(queue.record.info?.memory.asCount ?? 0)
+            guard resource == .memory, queue.latest.total > 0 else { return bodies }
+            // The bodies of a quorum queue are in memory too, and not in its own figure. A classic queue pages them out.
+            return queue.record.type == .quorum ? max(own, bodies) : own
+        }
+        guard let largest = queues.max(by: { bytes($0) < bytes($1) }) else { return nil }
+        let holder = Holder.queues(
+            largest: largest.id, messages: largest.latest.total, isWorthPurging: bytes(largest) >= least)
+        return (holder, queues.map(bytes).reduce(0, +))
+    }
+
+    private static func transactions(on node: String, _ facts: Facts) -> [Candidate] {
+        facts.observed.uncommitted.keys.sorted().compactMap { name in
+            guard let channel = facts.observed.channels[name], channel.info.node == node,
+                let client = facts.client(of: channel.info),
+                let received = facts.observed.connections[client.connection]?.info.received?.value
+            else { return nil }
+            let open = channel.info.messagesUncommitted.asCount
+            // RabbitMQ counts a publish when it is committed.
+            let share = Double(open) / Double(max(1, open + (channel.history.last?.published ?? 0)))
+            return (.transaction(client, messages: open), share * Double(received))
+        }
+    }
+
+    private static func slowReaders(on node: String, _ sizes: [ExactName: Double], _ facts: Facts) -> [Candidate] {
+        facts.queues.flatMap { queue in
+            (queue.record.consumers ?? []).filter { $0.ackRequired == false }.compactMap { consumer -> Candidate? in
+                guard let client = facts.client(of: consumer.channelDetails, in: queue.id.vhost),
+                    let connection = facts.observed.connections[client.connection]?.info, connection.node == node,
+                    connection.sendPending ?? 0 > 0,
+                    let delivered = consumer.channelDetails?.name.flatMap({
+                        facts.observed.channels[$0]?.history.last?.delivered
+                    })
+                else { return nil }
+                let unsent =
+                    Double(delivered) * sizes[queue.id.vhost.exact, default: 0] - Double(connection.sent?.value ?? 0)
+                return (.slowReader(client, queue: queue.id), unsent)
+            }
+        }
+    }
+
+    private static func streams(_ queues: [QueueFacts], _ sizes: [ExactName: Double]) -> [Candidate] {
+        queues.filter { $0.record.type == .stream }.map {
+            (.stream($0.id), Double($0.latest.total) * sizes[$0.id.vhost.exact, default: 0])
+        }
+    }
+
+    // MARK: Words
+
+    var clients: [Client] {
+        switch holder {
+        case .transaction(let client, _)?, .slowReader(let client, _)?: [client]
+        case .queues?, .stream?, .writeAheadLog?, nil: []
+        }
+    }
+
+    /// The objects that take part, besides the ``clients``.
+    var objects: [BrokerObject] {
+        switch holder {
+        case .queues(let id, _, _)?, .stream(let id)?, .slowReader(_, let id)?: [.queue(id)]
+        case .transaction?, .writeAheadLog?, nil: []
+        }
+    }
+
+    var clause: String {
+        switch holder {
+        case .queues(let largest, _, _)?: "queues hold \(Figures.octets(heldBytes)); the largest is \(largest.name)"
+        case .transaction(let client, _)?:
+            "the open transaction of \(client.name) holds about \(Figures.octets(heldBytes))"
+        case .slowReader(let client, let queue)?:
+            "\(client.name) reads \(queue.name) too slowly, and its deliveries pile up in the node"
+        case .stream(let id)?: "the stream \(id.name) probably holds the most"
+        case .writeAheadLog?: "the write-ahead log of the quorum queues holds \(Figures.octets(heldBytes))"
+        case nil: "what holds the bytes is unknown"
+        }
+    }
+
+    var evidence: [String] {
+        switch holder {
+        case .queues(let largest, let messages, _)?: ["\(largest.name) has \(messages.counting("message"))."]
+        case .transaction(_, let messages)?: ["It has published \(messages.counting("message")) without a commit."]
+        case .slowReader?: ["It uses automatic acks, so no prefetch limits its deliveries, and its socket is full."]
+        case .stream?: ["A stream keeps its messages after they have been read, until its retention removes them."]
+        case .writeAheadLog(let log)?:
+            [
+                "The log keeps all their traffic, even acknowledged messages, until it is full\(log.maxSize.map { " at \(Figures.bytes($0))" } ?? "")."
+            ]
+        case nil where hasQuorumQueues:
+            [
+                "It may be the write-ahead log of the quorum queues. Warren can measure that with rabbitmq_prometheus on 4.3."
+            ]
+        case nil:
+            [
+                resource == .disk
+                    ? "Another program may be writing to the same disk." : "No queue or client accounts for it."
+            ]
+        }
+    }
+
+    /// Gains time, whatever the cause.
+    static func raising(_ resource: Resource, _ facts: Facts) -> Remedy {
+        let command = resource == .memory ? "set_vm_memory_high_watermark" : "set_disk_free_limit"
+        let how = facts.observed.broker?.isRabbitMQ == true ? " with rabbitmqctl \(command)" : ""
+        return resource == .memory
+            ? Remedy("If the machine has memory to spare, raise the limit\(how). That loses nothing.")
+            : Remedy("Add disk space, or lower the limit\(how) if there is enough. That loses nothing.")
+    }
+
+    /// Those that lose nothing come first.
+    var remedies: [Remedy] {
+        let purge = queueBytes.map { Remedy("Queues hold only \(Figures.octets($0)), so purging will not help.") }
+        return [raising] + ownRemedies + [purge].compactMap { $0 }
+    }
+
+    private var ownRemedies: [Remedy] {
+        switch holder {
+        case .queues(_, _, isWorthPurging: false)?:
+            [
+                Remedy(
+                    "Get the consumers of the long queues working, or add more. No single queue holds enough for a purge to help."
+                )
+            ]
+        case .queues(let largest, let messages, isWorthPurging: true)?:
+            [
+                Remedy("Get the consumers of \(largest.name) working, or add more."),
+                Remedy(
+                    "If its messages are not needed, purge \(largest.name). That deletes up to \(messages.counting("message"))."
+                ),
+            ]
+        case .transaction(let client, let messages)?:
+            [
+                Remedy("Make \(client.name) commit. An alarm blocks the commit too, so raise the limit first."),
+                Remedy(
+                    .closeConnection,
+                    "Close its connection. That frees the memory, and loses its \(messages.counting("uncommitted message"))."
+                ),
+            ]
+        case .slowReader(let client, _)?:
+            [
+                Remedy(
+                    "Pause the publishers until \(client.name) has caught up. Then give it manual acks and a prefetch."),
+                Remedy(
+                    .closeConnection,
+                    "Close its connection. That frees the memory, and loses the deliveries that wait for it."),
+            ]
+        case .stream(let id)?:
+            [
+                Remedy(
+                    "Set max-length-bytes or max-age for \(id.name). That deletes its oldest segments, but never the current one."
+                ),
+                Remedy(
+                    "If it is not needed, delete \(id.name). That frees its space at once, and loses all its messages."),
+            ]
+        case .writeAheadLog?:
+            [
+                Remedy(
+                    "Set quorum_queue.wal_max_size_bytes to less than the node has room for, and restart the node. Deleting queues frees nothing."
+                )
+            ]
+        case nil:
+            [
+                Remedy(
+                    resource == .memory
+                        ? "Open the node to see what uses its memory." : "Find out which files grow on the node's disk."
+                )
+            ]
+        }
+    }
+}
+
+extension Facts {
+    /// The queues and streams that were read in full, and of which a node has a copy.
+    func queues(on node: String) -> [QueueFacts] {
+        let ids = observed.queues.records.filter { _, record in
+            guard let info = record.info else { return false }
+            return info.node == node || (info.members ?? info.mirrors ?? []).contains(node)
+        }.keys
+        return ids.sorted().compactMap(queue)
+    }
+
+    /// An estimate of the bytes of one message, by virtual host: the mean of all that its clients have published.
+    fileprivate var meanMessageSizes: [ExactName: Double] {
+        var received: [ExactName: Double] = [:]
+        for connection in observed.connections.values.map(\.info) {
+            guard let vhost = connection.vhost else { continue }
+            received[vhost.exact, default: 0] += Double((connection.received?.value).asCount)
+        }
+        // No channel counts what arrives over the stream protocol.
+        var streamed: [ExactName: Double] = [:]
+        for (id, record) in observed.queues.records where record.type == .stream {
+            streamed[id.vhost.exact, default: 0] += Double(record.latest?.total ?? 0)
+        }
+        return Dictionary(
+            uniqueKeysWithValues: received.map { vhost, bytes in
+                let published = (channelsByVhost[vhost] ?? []).reduce(0) {
+                    $0 + Double($1.history.last?.published ?? 0)
+                }
+                return (vhost, bytes / max(published, streamed[vhost] ?? 0, 1))
+            })
+    }
+}

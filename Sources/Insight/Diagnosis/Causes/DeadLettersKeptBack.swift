@@ -1,0 +1,47 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// A quorum queue keeps dead letters that no target confirms (RabbitMQ, "Quorum Queues": at-least-once dead-lettering).
+struct DeadLettersKeptBack: Rule {
+    static let kind = Problem.Kind.deadLettersKeptBack
+    static let layer = Layer.cause
+    static let explains: Set<Problem.Kind> = [.workWaits, .queueFull]
+
+    let count: Int
+    let exchange: String
+    /// The targets that are full, and refuse them.
+    let fullQueues: [String]
+
+    static func find(in facts: Facts) -> [Finding] {
+        facts.queues.compactMap { queue in
+            guard let lasted = queue.waiting?.keptBackFor else { return nil }
+            let full = queue.deadLetterTargets.filter { $0.rules.refusesWhenFull && $0.reachedLimit != nil }
+            return Self(
+                count: queue.record.info?.messagesDeadLettered ?? 0, exchange: queue.rules.deadLetterExchange ?? "",
+                fullQueues: full.map(\.id.name)
+            ).finding(
+                .warning, queue.object, with: full.map(\.object), lasted: lasted,
+                chart: (.ready, queue.history.map(\.keptBack)))
+        }
+    }
+
+    private var target: String { exchange.isEmpty ? "the default exchange" : exchange }
+
+    var summary: String {
+        let reason =
+            fullQueues.isEmpty
+            ? "no queue bound to \(target) takes them"
+            : "\(fullQueues.listed) \(fullQueues.count == 1 ? "is" : "are") full"
+        return "\(count.counting("dead letter")) cannot leave: \(reason)"
+    }
+
+    var evidence: [String] { ["The queue keeps each dead letter until all target queues have confirmed it."] }
+    var outlook: String? { "They count towards the length limit, and a purge deletes them." }
+
+    var remedies: [Remedy] {
+        guard fullQueues.isEmpty else {
+            return [Remedy("Raise the limit of \(fullQueues.listed), or move messages out.")]
+        }
+        return [Remedy("Check that \(target) exists, and routes them to a queue that has room.")]
+    }
+}

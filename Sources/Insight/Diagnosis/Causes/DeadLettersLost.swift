@@ -1,0 +1,47 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// Messages that consumers reject, or that reach the delivery limit, end up in no queue.
+struct DeadLettersLost: Rule {
+    static let kind = Problem.Kind.deadLettersLost
+    static let layer = Layer.cause
+    static let needs: [Source] = [.queues, .bindings]
+    static let explains: Set<Problem.Kind> = [.messagesDisappear]
+
+    let rejected: RejectedMessages
+
+    static func find(in facts: Facts) -> [Finding] {
+        facts.queues.compactMap { queue in
+            guard let rejected = queue.disappearing?.rejected else { return nil }
+            return Self(rejected: rejected).finding(
+                rejected.isDeliberate ? .info : .critical, queue.object,
+                with: rejected.fate.objects(in: queue.id.vhost),
+                lasted: rejected.seconds, chart: (.losses, queue.history.map(\.discarded)))
+        }
+    }
+
+    var size: Double { rejected.perSecond }
+
+    var summary: String {
+        let rate = rejected.perSecond.messagesPerSecond
+        if let framework = rejected.framework {
+            return "\(rate) are lost after their last retry: \(framework) keeps no copy"
+        }
+        let cause =
+            rejected.deliveryLimit.map { "reach the delivery limit of \($0) and are dropped" }
+            ?? "are rejected and lost"
+        return "\(rate) \(cause): \(rejected.fate.clause)"
+    }
+
+    var evidence: [String] {
+        [
+            "Deliveries average \(rejected.deliveriesPerSecond.perSecond); of these, \(rejected.perSecond.perSecond) leave the queue without being acknowledged."
+        ]
+    }
+
+    var remedies: [Remedy] {
+        // A dead-letter exchange would also get the originals of the messages that are retried, which would then run twice.
+        let keep = rejected.framework.map { Remedy("Give \($0) a queue for failed messages (a failure transport).") }
+        return [keep ?? rejected.fate.remedy, Remedy("Check the consumer's log for the cause.")].compactMap { $0 }
+    }
+}

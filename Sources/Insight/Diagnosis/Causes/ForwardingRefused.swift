@@ -1,0 +1,76 @@
+import WarrenBasics
+import WarrenManagementModel
+import WarrenTopology
+
+/// A full queue refuses the messages of a shovel or a federation link, which then sends them again and again.
+struct ForwardingRefused: Rule {
+    static let kind = Problem.Kind.forwardingRefused
+    static let layer = Layer.cause
+    static let explains = ShovelStopped.explains.union([
+        .redeliveryLoop, .workRepeats, .messagesDisappear, .unconfirmed, .deadLettersLost,
+    ])
+
+    let limit: QueueLimit
+    let forwarder: Forwarder
+    /// The other queues that the forwarder's messages may reach.
+    let siblings: [String]
+    /// The delivery limit at which the source drops a refused message; nil if it keeps it.
+    let deliveryLimit: Int?
+
+    static func find(in facts: Facts) -> [Finding] {
+        facts.queues.compactMap { queue in
+            guard queue.rules.refusesWhenFull, let limit = queue.reachedLimit else { return nil }
+            let fullFor = queue.ready.duration { $0 >= queue.latest.ready }
+            guard fullFor >= facts.periods.recent,
+                let forwarder = facts.connectedForwarders.first(where: { isRefused($0, by: queue) })
+            else { return nil }
+            let source = facts.source(of: forwarder)
+            let siblings = (facts.targets(of: forwarder) ?? []).filter { $0 != queue.id }
+            let cause = Self(
+                limit: limit, forwarder: forwarder, siblings: siblings.map(\.name),
+                deliveryLimit: source.flatMap(droppingLimit))
+            let others = [forwarder.object, source?.object].compactMap { $0 } + siblings.map(BrokerObject.queue)
+            return cause.finding(
+                cause.deliveryLimit == nil ? .warning : .critical, queue.object, with: others, lasted: fullFor,
+                chart: (.ready, queue.ready))
+        }
+    }
+
+    private static func isRefused(_ forwarder: Forwarder, by queue: QueueFacts) -> Bool {
+        let facts = queue.facts
+        guard facts.targets(of: forwarder)?.contains(queue.id) == true else { return false }
+        guard let source = facts.source(of: forwarder) else { return queue.unreadRate != nil }
+        // A local shovel is in no counter.
+        if forwarder.destinationProtocol == "local" { return source.latest.total > 0 }
+        return source.history.map(\.redelivered).change(over: facts.patience) > 0
+    }
+
+    /// Since RabbitMQ 4.3, a message that a forwarder puts back does not count as a failed delivery.
+    private static func droppingLimit(of source: QueueFacts) -> Int? {
+        let broker = source.facts.observed.capabilities
+        guard !broker.isAtLeast(4, 3), source.deadLetterFate.isLost else { return nil }
+        return source.rules.deliveryLimit(on: broker)
+    }
+
+    var summary: String {
+        let copies = siblings.isEmpty ? "" : ", and can fill \(siblings.listed) with copies"
+        let losses = deliveryLimit == nil ? "" : " until they are dropped"
+        return "full at \(limit.words): the \(forwarder.title) resends the refused messages\(losses)\(copies)"
+    }
+
+    var evidence: [String] {
+        ["The queue refuses new messages, so the \(forwarder.title) returns them to its source and gets them again."]
+    }
+
+    var outlook: String? {
+        guard let deliveryLimit else { return "The loop continues until the queue has room." }
+        return "Each message is lost when it exceeds the source's delivery limit of \(deliveryLimit.grouped)."
+    }
+
+    var remedies: [Remedy] {
+        [
+            Remedy("Get the queue's consumers working, or raise its limit."),
+            Remedy(.move, "Move messages to another queue to make room."),
+        ]
+    }
+}

@@ -1,0 +1,60 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// Messages expire before a consumer gets them.
+struct MessagesExpire: Rule {
+    static let kind = Problem.Kind.messagesExpire
+    static let layer = Layer.cause
+    static let explains: Set<Problem.Kind> = [.deadLettersArriving, .messagesDisappear]
+
+    /// Nil if none has expired yet.
+    let perSecond: Double?
+    /// Nil if only the messages can have an expiration.
+    let ttlSeconds: Seconds?
+    let fate: DeadLetterFate
+    let inPerSecond: Double
+    let outPerSecond: Double
+
+    static func find(in facts: Facts) -> [Finding] {
+        facts.queues.compactMap { queue in
+            let expired = queue.disappearing?.unread.flatMap { $0.isExpiry ? $0 : nil }
+            let fate = queue.deadLetterFate
+            // A delay queue without a route will lose all that it holds.
+            let willLose = queue.role == .delay && fate.isBroken && queue.latest.ready > 0 && queue.reachedLimit == nil
+            guard expired != nil || willLose else { return nil }
+            let cause = Self(
+                perSecond: expired?.perSecond, ttlSeconds: queue.rules.messageTTL.map(Seconds.init(milliseconds:)),
+                fate: fate,
+                inPerSecond: queue.published.rate(over: facts.patience),
+                outPerSecond: queue.delivered.rate(over: facts.patience))
+            return cause.finding(
+                fate.isLost && expired != nil ? .critical : .warning, queue.object,
+                with: fate.objects(in: queue.id.vhost),
+                lasted: expired?.seconds ?? 0,
+                chart: (.ready, queue.ready))
+        }
+    }
+
+    var size: Double { perSecond ?? 0 }
+
+    var summary: String {
+        guard let rate = perSecond?.messagesPerSecond else {
+            return "its messages will be lost when they expire: \(fate.clause)"
+        }
+        return fate.isLost
+            ? "\(rate) expire unread and are lost: \(fate.clause)" : "\(rate) expire unread; \(fate.clause)"
+    }
+
+    var evidence: [String] {
+        [
+            "On average, \(inPerSecond.perSecond) are published and \(outPerSecond.perSecond) delivered\(perSecond == nil ? "." : "; the rest are no longer in the queue.")",
+            ttlSeconds.map { "Its message TTL is \($0.asAge)." }
+                ?? "It is a delay queue, whose messages have their own expiration.",
+        ]
+    }
+
+    var remedies: [Remedy] {
+        (fate.isBroken && outPerSecond == 0 ? [] : [Remedy("Add consumers, or give the messages more time.")])
+            + [fate.remedy].compactMap { $0 }
+    }
+}

@@ -1,0 +1,88 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// A job takes longer than the heartbeat allows. A client that does not send heartbeats while it works loses its connection
+/// (RabbitMQ, "Detecting Dead TCP Connections with Heartbeats"), so its ack never arrives and the job starts again.
+struct MissedHeartbeats: Rule {
+    static let kind = Problem.Kind.missedHeartbeats
+    static let layer = Layer.cause
+    static let explains = RedeliveryLoop.explains.union([.redeliveryLoop])
+
+    /// The broker closes a connection once so many heartbeats are missing.
+    private static let toleratedHeartbeats = 2.0
+    /// It checks once in each heartbeat, so a silent connection never lasts longer than this many.
+    private static let maxSilentHeartbeats = 3.0
+
+    let heartbeat: Seconds
+    let attempts: Int
+    let seconds: Seconds
+    let ready: Int
+
+    static func find(in facts: Facts) -> [Finding] {
+        facts.queues.compactMap { queue in
+            guard let cause = Self(queue) else { return nil }
+            // Its user's short-lived connections are an effect.
+            let users = queue.record.lastConnection?.user.map { [BrokerObject(.user, $0)] } ?? []
+            return cause.finding(
+                .warning, queue.object, with: users, lasted: cause.seconds, chart: (.ready, queue.ready))
+        }
+    }
+
+    init?(_ queue: QueueFacts) {
+        guard let standstill = queue.waiting?.standstill, let heartbeat = queue.record.lastConnection?.heartbeat,
+            heartbeat > 0,
+            ConsumerTimeout(queue) == nil
+        else { return nil }
+        let history = queue.history
+        let mostHeld = history.values(from: standstill.seconds).map(\.unacked).max() ?? 0
+        let redeliveries = standstill.redeliveries(in: queue)
+        guard mostHeld > 0, redeliveries > 0 else { return nil }
+        // Each attempt must have been long enough to miss the heartbeats, and its connection must not have outlived it.
+        let limit = Self.toleratedHeartbeats * Seconds(heartbeat)
+        let reconnections = max(1, redeliveries / mostHeld)
+        let heldRows = history.map { $0.unacked > 0 }.rows.filter {
+            $0.value && $0.until > history.end - standstill.seconds
+        }
+        let longestHold = heldRows.map { $0.until - $0.time }.max() ?? 0
+        let isLongEnough =
+            standstill.seconds / Double(reconnections) >= limit && longestHold + queue.facts.comparableTime >= limit
+        // A client that has kept a message for longer has sent its heartbeats, and ends for another reason.
+        let attemptRows = history.map { $0.unacked > 0 ? $0.redelivered : -1 }.rows.filter {
+            $0.value >= 0 && $0.until > history.end - standstill.seconds
+        }
+        let longestAttempt = attemptRows.map { $0.until - $0.time }.max() ?? 0
+        guard longestAttempt <= Self.maxSilentHeartbeats * Seconds(heartbeat) + queue.facts.comparableTime else {
+            return nil
+        }
+        let hasReconnected = !queue.hasConsumers || queue.consumedFor < standstill.seconds
+        let begins = isLongEnough && hasReconnected
+        // The lists of consumers and connections often miss connections that last only seconds.
+        guard begins || queue.facts.isOpen(Self.kind, queue.object) else { return nil }
+        self.heartbeat = Seconds(heartbeat)
+        attempts = reconnections + 1
+        seconds = standstill.seconds
+        ready = queue.latest.ready
+    }
+
+    var summary: String {
+        "a job starts again with each new connection, probably because it outlasts the heartbeat of \(heartbeat.asAge): "
+            + "nothing has been finished for \(seconds.asAge)"
+    }
+
+    var evidence: [String] {
+        [
+            "The same message has been delivered \(attempts.counting("time")) without an ack, and \(ready.grouped) are ready.",
+            "The broker closes a connection that sends nothing for two heartbeats. Its log then says \"missed heartbeats\".",
+        ]
+    }
+
+    var outlook: String? { "The job is repeated until it can be acknowledged. The message itself is probably fine." }
+
+    var remedies: [Remedy] {
+        [
+            Remedy(
+                "Run the job in another thread than the connection, or raise the client's heartbeat above the job's time."
+            )
+        ]
+    }
+}

@@ -1,0 +1,128 @@
+import WarrenBasics
+import WarrenManagementModel
+import WarrenTopology
+
+/// A queue stands still because nothing reads it.
+struct NoConsumer: Rule {
+    static let kind = Problem.Kind.noConsumer
+    static let layer = Layer.cause
+    static let explains: Set<Problem.Kind> = [
+        .workWaits, .queueFull, .messagesExpire, .messagesDisappear, .deadLettersArriving,
+    ]
+
+    let ready: Int
+    let growthPerSecond: Double
+    let secondsAlone: Seconds
+    let wasConsumed: Bool
+    /// Whether it dead-letters and has no TTL, as a delay queue for messages with their own expiration does.
+    let mayBeDelayQueue: Bool
+    /// Why it no longer dead-letters, if it never had a consumer and so was probably a delay queue.
+    let displacement: DeadLetterFate?
+    /// The consumers that are connected, of which none is active.
+    let inactiveConsumers: Int
+    /// Whether it gets the results of tasks, which only the caller would read.
+    let holdsResults: Bool
+    let hasLimit: Bool
+    let forecast: Forecast?
+
+    static func find(in facts: Facts) -> [Finding] {
+        facts.queues.compactMap { queue in
+            guard let standstill = queue.waiting?.standstill else { return nil }
+            // Consumers that come and go, and finish nothing, have another problem.
+            let unattended = min(queue.withoutConsumersFor, queue.delivered.unchangedFor)
+            let isGone = unattended >= facts.scaled(Standstill.minTime) || facts.isOpen(kind, queue.object)
+            // A client that holds a message without a consumer has polled for it, and is still there.
+            let isDeserted = isGone && queue.latest.unacked == 0
+            guard queue.hasConsumers ? queue.hasOnlyInactiveConsumers : isDeserted else { return nil }
+            let alone = queue.hasConsumers ? standstill.seconds : min(standstill.seconds, queue.withoutConsumersFor)
+            let isGrowing = queue.ready.growth(over: min(alone, facts.periods.trend)) != nil
+            let isDisplaced =
+                !queue.wasConsumed && queue.rules.deadLetterExchange == nil && queue.deadLetterFate.isBroken
+            return Self(
+                ready: queue.latest.ready, growthPerSecond: isGrowing ? max(0, queue.growth) : 0, secondsAlone: alone,
+                wasConsumed: queue.wasConsumed, mayBeDelayQueue: queue.mayBeDelayQueue,
+                displacement: isDisplaced ? queue.deadLetterFate : nil,
+                inactiveConsumers: queue.record.consumerCount ?? 0, holdsResults: queue.holdsResults,
+                hasLimit: queue.rules.limitsLength || queue.rules.messageTTL != nil, forecast: queue.forecast
+            ).finding(standstill.isAlarm ? .warning : .info, queue.object, lasted: alone, chart: (.ready, queue.ready))
+        }
+    }
+
+    var summary: String {
+        let backlog = "\(ready.grouped) ready" + (growthPerSecond > 0 ? ", \(growthPerSecond.asGrowth)/min" : "")
+        if inactiveConsumers > 0 {
+            return
+                "none of its consumers is active, and nothing has been finished for \(secondsAlone.asAge): \(backlog)"
+        }
+        if holdsResults { return "task results pile up, because their caller does not read them: \(backlog)" }
+        if wasConsumed { return "its consumers have been gone for \(secondsAlone.asAge): \(backlog)" }
+        if let displacement { return "no messages leave it: \(displacement.clause); \(backlog)" }
+        if mayBeDelayQueue {
+            return
+                "no consumer, and nothing expires: a first message with a long TTL may hold back the others; \(backlog)"
+        }
+        return growthPerSecond > 0 ? "nothing reads it, and it keeps filling: \(backlog)" : "no consumer: \(backlog)"
+    }
+
+    var size: Double { growthPerSecond }
+
+    var evidence: [String] {
+        guard inactiveConsumers == 0 else {
+            return [
+                "It has \(inactiveConsumers.counting("consumer")), which the broker lists as waiting.",
+                "A consumer becomes inactive when it exceeds the consumer timeout.",
+            ]
+        }
+        return [
+            "It has had no consumer and no delivery for \(secondsAlone.asAge).",
+            wasConsumed
+                ? "Before that, consumers took its messages."
+                : "The broker has no record of a consumer since it last started.",
+        ]
+    }
+
+    var outlook: String? {
+        forecast?.sentence
+            ?? (growthPerSecond > 0 && !hasLimit
+                ? "It has no limit, so it grows until an alarm blocks all publishers." : nil)
+    }
+
+    var remedies: [Remedy] {
+        if inactiveConsumers > 0 {
+            return [
+                Remedy(
+                    "Restart the consumer, or start another one. Raise consumer-timeout if jobs take longer than that.")
+            ]
+        }
+        if holdsResults { return [Remedy("Set ignore_result for these tasks, or make the caller read their results.")] }
+        if let remedy = displacement?.remedy {
+            return [remedy, Remedy(.move, "Move the waiting messages to their target.")]
+        }
+        return wasConsumed
+            ? [
+                Remedy("Start its consumers again; their logs may say why they left."),
+                Remedy(.move, "Move the messages to another queue."),
+            ]
+            : [
+                Remedy(.browse, "Look at the messages to see what they are for."),
+                Remedy("Start its consumers, or correct the name of the queue that they read."),
+                Remedy(.deleteQueue, "If its application is retired, delete the queue. Its messages are then lost."),
+            ]
+    }
+}
+
+extension QueueFacts {
+    fileprivate var hasOnlyInactiveConsumers: Bool {
+        guard let listed = record.consumers, !listed.isEmpty else { return false }
+        return listed.allSatisfy { $0.active == false }
+    }
+
+    /// Celery's `rpc://` backend makes a queue for each caller, which has a UUID as its name and expires.
+    fileprivate var holdsResults: Bool {
+        guard rules.expires != nil, let pattern = NamePattern(id.name), pattern.isRandom, pattern.text == "*" else {
+            return false
+        }
+        return facts.frameworkExchanges[id.vhost.exact]?.contains { Purpose.resultsMarker.matches($0.info.name) }
+            == true
+    }
+}

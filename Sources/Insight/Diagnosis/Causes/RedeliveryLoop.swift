@@ -1,0 +1,81 @@
+import WarrenBasics
+import WarrenManagementModel
+import WarrenTopology
+
+/// The same messages are delivered again and again: a consumer requeues them at once, or crashes on them.
+struct RedeliveryLoop: Rule {
+    static let kind = Problem.Kind.redeliveryLoop
+    static let layer = Layer.cause
+    static let explains = StuckConsumer.explains.union([
+        .workRepeats, .stuckConsumer, .noConsumer, .deadLettersLost, .connectionChurn,
+    ])
+
+    /// Below this many redeliveries a second, each attempt lasts long enough to be cut off from outside.
+    private static let slowRate = 0.1
+
+    /// False if they may also be many messages that each fail once.
+    let isCertain: Bool
+    let redeliveriesPerSecond: Double
+    let acksPerSecond: Double
+    /// The time over which both rates are the average.
+    let period: Seconds
+    /// Whether consumers keep leaving and coming back.
+    let isCrashing: Bool
+    /// The shovel or link that consumes the queue, if any.
+    let forwarder: Forwarder?
+    let clients: [Client]
+
+    static func find(in facts: Facts) -> [Finding] {
+        facts.queues.compactMap { queue in
+            guard let loop = queue.repeating?.redeliveries, MissedHeartbeats(queue) == nil else { return nil }
+            let clients = queue.consumers.compactMap(\.client)
+            let cause = Self(
+                isCertain: loop.isLoop, redeliveriesPerSecond: loop.perSecond, acksPerSecond: loop.acksPerSecond,
+                period: loop.period,
+                isCrashing: queue.record.arrivals.change(over: facts.periods.trend) > clients.count,
+                forwarder: facts.connectedForwarders.first { $0.consumes(queue.id) },
+                clients: clients.count == 1 ? clients : [])
+            let users = cause.isCrashing ? clients.compactMap { $0.user.map { BrokerObject(.user, $0) } } : []
+            return cause.finding(
+                loop.isLoop ? .warning : .info, queue.object, with: users, lasted: loop.seconds,
+                chart: (.redeliveries, queue.history.map(\.redelivered)))
+        }
+    }
+
+    var summary: String {
+        guard isCertain else {
+            return
+                "\(redeliveriesPerSecond.perSecond) are redelivered (\(period.asAverage)): a message may be in a redelivery loop"
+        }
+        return isCrashing
+            ? "its consumer keeps crashing on a message: a redelivery loop, \(redeliveriesPerSecond.perSecond) (\(period.asAverage))"
+            : "a message is requeued over and over: a redelivery loop, \(redeliveriesPerSecond.perSecond) (\(period.asAverage))"
+    }
+
+    var size: Double { redeliveriesPerSecond }
+
+    var evidence: [String] {
+        [
+            "\(redeliveriesPerSecond.perSecond) are redelivered, and \(acksPerSecond.perSecond) acknowledged (\(period.asAverage))."
+        ]
+            + (isCrashing ? ["Its consumers keep disconnecting and coming back."] : [])
+    }
+
+    var outlook: String? {
+        "It continues until the message is removed or reaches a delivery limit. Restarting the consumer does not help."
+    }
+
+    var remedies: [Remedy] {
+        if let forwarder {
+            return [Remedy("The target of the \(forwarder.title) refuses the messages. Make room there.")]
+        }
+        let isSlow = redeliveriesPerSecond < Self.slowRate && acksPerSecond == 0
+        let look = Remedy(
+            "Look in the broker's log for missed heartbeats or a timeout. If so, the job is too long, and the message is fine."
+        )
+        return (isSlow ? [look] : []) + [
+            Remedy("Make the consumer reject the message without requeueing, so it goes to a dead-letter queue."),
+            Remedy(.browse, "Stop the consumer, then find the message at the head of the queue and move it elsewhere."),
+        ]
+    }
+}

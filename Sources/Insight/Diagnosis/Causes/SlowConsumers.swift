@@ -1,0 +1,91 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// Consumers work, but more slowly than messages arrive, and for longer than any burst before.
+struct SlowConsumers: Rule {
+    static let kind = Problem.Kind.slowConsumers
+    static let layer = Layer.cause
+    static let explains: Set<Problem.Kind> = [.workWaits, .queueFull, .messagesExpire, .messagesDisappear]
+
+    let ready: Int
+    /// See ``QueueFacts/growth``.
+    let recentGrowth: Double
+    /// The time over which the other rates are the average.
+    let period: Seconds
+    let growthPerSecond: Double
+    /// Nil if deliveries are not counted.
+    let outPerSecond: Double?
+    let consumers: Int
+    /// The messages that get no turn, because some of a higher priority are always ready; nil if there are none.
+    let starved: Int?
+    let forecast: Forecast?
+    /// The messages that a full queue loses instead of growing; nil if it is not full, or if no counter shows them.
+    var overflowPerSecond: Double?
+
+    static func find(in facts: Facts) -> [Finding] {
+        facts.queues.compactMap { queue in
+            guard let backlog = queue.waiting?.backlog else { return nil }
+            return Self(
+                ready: queue.latest.ready, recentGrowth: queue.growth, period: backlog.period,
+                growthPerSecond: max(0, queue.ready.rate(over: backlog.period)), outPerSecond: backlog.outPerSecond,
+                consumers: queue.record.consumerCount ?? 0, starved: queue.starved, forecast: queue.forecast,
+                overflowPerSecond: queue.reachedLimit == nil ? nil : queue.unreadRate
+            ).finding(.warning, queue.object, lasted: backlog.seconds, chart: (.ready, queue.ready))
+        }
+    }
+
+    var summary: String {
+        if let starved {
+            return "higher-priority messages keep its consumers busy: \(starved.grouped) others never get a turn"
+        }
+        let growth = overflowPerSecond == nil ? ", \(recentGrowth.asGrowth)/min" : ""
+        let rates = outPerSecond.map {
+            "; they take \(Figures.rate($0)) of \(($0 + size).perSecond) (\(period.asAverage))"
+        }
+        return "consumers are slower than publishers: \(ready.grouped) ready\(growth)\(rates ?? "")"
+    }
+
+    /// How many more messages arrive than are consumed, per second.
+    var size: Double { max(growthPerSecond, overflowPerSecond ?? 0) }
+
+    var evidence: [String] {
+        let who =
+            consumers == 0
+            ? "Polling clients take" : consumers == 1 ? "Its consumer takes" : "Its \(consumers) consumers take"
+        let growth =
+            overflowPerSecond == nil
+            ? "continuously, by \(growthPerSecond.perSecond) (\(period.asAverage))" : "to the queue's limit"
+        return ["The backlog has grown \(growth)."]
+            + [
+                outPerSecond.map { "\(who) \($0.perSecond) (\(period.asAverage))." }
+                    ?? "The broker does not report deliveries to its consumers."
+            ]
+    }
+
+    var outlook: String? {
+        forecast?.sentence
+            ?? outPerSecond.map {
+                "A new message already waits about \((Double(ready) / $0).asAge), and that time keeps growing."
+            }
+    }
+
+    var remedies: [Remedy] {
+        if starved != nil {
+            return [Remedy("Give high-priority messages their own queue, or add consumers.")]
+        }
+        guard let out = outPerSecond, consumers > 0 else { return [Remedy("Add consumers, or make them faster.")] }
+        let needed = min(1e6, Double(consumers) * (out + size) / out).rounded(.down) + 1
+        return [
+            Remedy(
+                "Run at least \(Int(needed).grouped) consumers instead of \(consumers.grouped), or make them faster.")
+        ]
+    }
+}
+
+extension QueueFacts {
+    fileprivate var starved: Int? {
+        let lower = record.outranked
+        let waited = min(lower.notFallenFor, lower.duration { $0 > 0 })
+        return waited >= max(facts.lag, min(lower.span, facts.patience)) ? lower.last : nil
+    }
+}

@@ -1,0 +1,98 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// Consumers hold messages and acknowledge none, for much longer than their work usually takes.
+struct StuckConsumer: Rule {
+    static let kind = Problem.Kind.stuckConsumer
+    static let layer = Layer.cause
+    static let explains: Set<Problem.Kind> = [
+        .workWaits, .slowConsumers, .unackedGrowth, .hoardingConsumer, .queueFull, .messagesExpire, .messagesDisappear,
+        .deadLettersArriving,
+    ]
+
+    /// The longest stall first.
+    let holders: [Holder]
+    let consumers: Int
+    let ready: Int
+    let acksPerSecond: Double
+    let usualSeconds: Seconds
+    /// Whether it may be one long job, which would start again if the connection were closed.
+    let mayBeLongJob: Bool
+    /// When the consumer timeout takes the messages back.
+    let secondsToTimeout: Seconds?
+    let forecast: Forecast?
+
+    static func find(in facts: Facts) -> [Finding] {
+        facts.queues.compactMap { queue in
+            guard let holders = queue.waiting?.holders, let longest = holders.map(\.seconds).max(),
+                ConsumerTimeout(queue) == nil
+            else { return nil }
+            let first = holders[0]
+            let isFirstJob = holders.allSatisfy { $0.held == 1 } && queue.latest.settled == 0
+            let acks = first.consumer?.channel?.map(\.settled).longer(than: longest) ?? queue.settled
+            return Self(
+                holders: holders, consumers: max(queue.consumers.count, holders.count), ready: queue.latest.ready,
+                acksPerSecond: queue.settled.rate(over: facts.patience), usualSeconds: queue.usualHold,
+                mayBeLongJob: queue.holdsScheduledTasks || isFirstJob,
+                secondsToTimeout: first.consumer.flatMap(queue.timeout).map { $0 - first.seconds },
+                forecast: queue.forecast
+            ).finding(.warning, queue.object, lasted: longest, chart: (.acks, acks))
+        }
+    }
+
+    private var held: Int { holders.reduce(0) { $0 + $1.held } }
+
+    var clients: [Client] { holders.compactMap(\.client) }
+    var size: Double { Double(holders.count) }
+
+    var summary: String {
+        let (silence, backlog) = (
+            "no ack for \(holders[0].seconds.asAge) from", ready > 0 ? "; \(ready.grouped) ready" : ""
+        )
+        guard holders.count == 1 else {
+            return
+                "\(silence) \(holders.count) of \(consumers.counting("consumer")), which hold \(held.counting("message"))"
+                + backlog
+        }
+        let others = consumers == 2 ? "; the other consumer is working" : "; the other \(consumers - 1) are working"
+        return "\(silence) \(holders[0].client?.name ?? "its consumer"), which holds \(held.counting("message"))"
+            + (consumers > 1 && acksPerSecond > 0 ? others : backlog)
+    }
+
+    var evidence: [String] {
+        let lines = holders.prefix(6).map { holder in
+            let prefetch = holder.consumer?.prefetch.map { " Its prefetch is \($0.grouped)." } ?? ""
+            let name = holder.client.map { "The client \($0.name)" } ?? "A consumer"
+            return
+                "\(name) has held \(holder.held.counting("message")) for \(holder.seconds.asAge) without an ack.\(prefetch)"
+        }
+        return lines
+            + (usualSeconds > 0
+                ? [
+                    "Before that, no message was held for much more than \((usualSeconds + Seconds(KeptCounters.step)).asAge)."
+                ] : [])
+    }
+
+    var outlook: String? {
+        let timeout = secondsToTimeout.map {
+            "In \($0.asAge) the consumer timeout returns the held messages to the queue."
+        }
+        let sentences = [forecast?.sentence, timeout].compactMap { $0 }
+        return sentences.isEmpty ? nil : sentences.joined(separator: " ")
+    }
+
+    var remedies: [Remedy] {
+        let look = Remedy("Find out what the application is waiting for. If it is only slow, mute this problem.")
+        guard let client = clients.first, !mayBeLongJob else { return [look] }
+        let count = Set(clients.map(\.connection)).count
+        let which = count > 1 ? "their \(count) connections" : "the connection of \(client.name)"
+        return [
+            Remedy(.closeConnection, "Close \(which): the held messages are requeued, and may be processed twice."),
+            look,
+        ]
+    }
+}
+
+extension Timeline {
+    fileprivate func longer(than seconds: Seconds) -> Self? { span >= seconds ? self : nil }
+}

@@ -1,0 +1,51 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// Consumers acknowledge messages, and yet hold more and more: they forget some, or take them faster than they work.
+struct UnackedGrowth: Rule {
+    static let kind = Problem.Kind.unackedGrowth
+    static let layer = Layer.cause
+    static let explains: Set<Problem.Kind> = [.workWaits]
+
+    let client: Client?
+    let unacked: Int
+    let deliveriesPerSecond: Double
+    let acksPerSecond: Double
+    /// How many more they may hold; nil without a limit.
+    let room: Int?
+
+    static func find(in facts: Facts) -> [Finding] {
+        facts.queues.compactMap { queue in
+            guard let surplus = queue.waiting?.unacked else { return nil }
+            let window = surplus.period
+            let unacked = queue.history.map(\.unacked)
+            let limits = queue.consumers.map(\.prefetch)
+            return Self(
+                client: queue.busiestConsumer?.client, unacked: queue.latest.unacked,
+                deliveriesPerSecond: queue.settled.rate(over: window) + unacked.rate(over: window),
+                acksPerSecond: queue.settled.rate(over: window),
+                room: limits.contains(nil) ? nil : limits.reduce(0) { $0 + $1.asCount } - queue.latest.unacked
+            ).finding(.warning, queue.object, lasted: surplus.seconds, chart: (.unacked, unacked))
+        }
+    }
+
+    var clients: [Client] { client.map { [$0] } ?? [] }
+    var size: Double { deliveriesPerSecond - acksPerSecond }
+
+    var summary: String {
+        "\(client?.name ?? "a consumer") leaks unacked messages, or takes more than it can process: \(unacked.grouped) held, +\(size.perSecond) on average"
+    }
+
+    var evidence: [String] {
+        ["On average, consumers get \(deliveriesPerSecond.perSecond) and acknowledge \(acksPerSecond.perSecond)."]
+    }
+
+    var outlook: String? {
+        room.map { "In \((Double($0) / max(size, 1e-3)).asAge) the prefetch is full, and deliveries stop." }
+            ?? "Without a prefetch limit they keep piling up in the client."
+    }
+
+    var remedies: [Remedy] {
+        [Remedy("Make the consumer ack or reject every message, even after an error, and set a prefetch.")]
+    }
+}

@@ -1,0 +1,42 @@
+/// The part that a rule has in the diagnosis.
+enum Layer: Hashable, Sendable {
+    /// The broker itself reports that something is down or blocked.
+    case state
+    /// It decides whether there is a problem, from what can be observed.
+    case symptom(Symptom)
+    /// It explains a symptom, and brings the remedy. It starts from the symptom's evidence, so it finds nothing without one.
+    case cause
+}
+
+/// The ways in which trouble shows, whatever its reason. Each has a folder in `Symptoms`, with a rule for each kind of object
+/// that can show it.
+enum Symptom: CaseIterable, Sendable {
+    /// Work waits and is not being finished.
+    case waiting
+    /// Work is done again and again.
+    case repeating
+    /// Messages disappear.
+    case disappearing
+    /// Something grows towards a limit.
+    case nearingLimit
+    /// Clients are refused or held back.
+    case heldBack
+    /// A steady flow has stopped.
+    case stopped
+}
+
+/// The general symptoms that the last evaluations have found, whichever cause was reported for them. A symptom belongs to its
+/// queue, so it lasts while its causes and its clients change.
+struct SymptomMemory: Sendable {
+    private var seen: [Problem.Key: (evidence: any Cause, at: Seconds)] = [:]
+
+    subscript<Found: Rule>(type: Found.Type, of subject: BrokerObject) -> Found? {
+        seen[Problem.Key(kind: Found.kind, subject: subject)]?.evidence as? Found
+    }
+
+    /// Keeps a symptom for as long as its problem would stay open.
+    mutating func update(with findings: [Finding], _ facts: Facts) {
+        seen = seen.filter { facts.now - $0.value.at <= facts.clearingTime }
+        for finding in findings where finding.key.kind.isGeneral { seen[finding.key] = (finding.cause, facts.now) }
+    }
+}

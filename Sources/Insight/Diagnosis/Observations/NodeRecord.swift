@@ -1,0 +1,82 @@
+package import WarrenManagementModel
+
+/// What a node uses of its memory, its disk and its file descriptors at one moment.
+package struct NodeResources: Hashable, Sendable, Codable {
+    /// A level and its limit.
+    struct Gauge: Hashable, Sendable, Codable {
+        let level: Int
+        let limit: Int
+
+        fileprivate init?(_ level: Int?, _ limit: Int?) {
+            guard level != nil, limit != nil else { return nil }
+            self.level = level.asCount
+            self.limit = limit.asCount
+        }
+    }
+
+    let name: String
+    /// Milliseconds.
+    let uptime: Int?
+    /// Nil where the broker does not report them. The level of the disk is its free space.
+    let memory, disk, descriptors: Gauge?
+
+    package init(_ node: NodeInfo) {
+        name = node.name
+        uptime = node.uptime
+        memory = Gauge(node.memUsed, node.memLimit)
+        disk = Gauge(node.diskFree, node.diskFreeLimit)
+        descriptors = Gauge(node.fdUsed, node.fdTotal)
+    }
+}
+
+/// All that was seen of the resources of one node.
+struct NodeRecord: Sendable {
+    private(set) var latest: NodeResources
+    private(set) var memory = Timeline<Int>()
+    private(set) var freeDisk = Timeline<Int>()
+    private(set) var descriptors = Timeline<Int>()
+    /// Whether the broker was asked for its own samples.
+    var hasPast = false
+    var writeAheadLog: WriteAheadLog?
+    var logAskedAt: Seconds?
+
+    init(_ resources: NodeResources) { latest = resources }
+
+    mutating func record(_ resources: NodeResources, at now: Seconds) {
+        if let uptime = resources.uptime, uptime < latest.uptime ?? 0,
+            Seconds(milliseconds: uptime) < Timeline<Int>.maxGap
+        {
+            self = NodeRecord(resources)
+        }
+        latest = resources
+        if let level = resources.memory?.level { memory.append(level, at: now) }
+        if let level = resources.disk?.level { freeDisk.append(level, at: now) }
+        if let level = resources.descriptors?.level { descriptors.append(level, at: now) }
+    }
+
+    mutating func record(_ past: KeptCounters, at now: Seconds) {
+        memory.prepend(levels: past.figures["mem_used"] ?? [], at: now)
+        freeDisk.prepend(levels: past.figures["disk_free"] ?? [], at: now)
+        descriptors.prepend(levels: past.figures["fd_used"] ?? [], at: now)
+        hasPast = true
+    }
+}
+
+extension Timeline<Int> {
+    /// Puts the broker's own samples, the newest first, before those that were seen here.
+    fileprivate mutating func prepend(levels: [Int], at now: Seconds) {
+        let seen = rows
+        let step = Seconds(KeptCounters.step)
+        // The samples from before the node's start are 0.
+        let sinceStart = levels.prefix(KeptCounters.span / KeptCounters.step + 1).prefix { $0 > 0 }
+        self = Timeline()
+        for (index, level) in sinceStart.enumerated().reversed() {
+            let time = now - step * Seconds(index + 1)
+            if time < seen.first?.time ?? now { append(Optional(level).asCount, at: time) }
+        }
+        for row in seen {
+            append(row.value, at: row.time)
+            extend(to: row.until)
+        }
+    }
+}

@@ -1,0 +1,37 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// The links to a federation upstream do not run. They are one problem, however many exchanges and queues have one.
+struct FederationDown: Rule {
+    static let kind = Problem.Kind.federationDown
+    static let layer = Layer.state
+    static let needs = [Source.federationLinks]
+    static let explains: Set<Problem.Kind> = [.silentPublisher]
+
+    let resources: [String]
+    let error: String?
+
+    static func find(in facts: Facts) -> [Finding] {
+        let down = facts.observed.federationLinks.values.filter { $0.ran.duration { !$0 } >= facts.lag }
+        return Dictionary(grouping: down) { BrokerObject(.upstream, $0.info.upstream, in: $0.info.vhost) }.map {
+            upstream, links in
+            let sorted = links.map(\.info).sorted { $0.resource < $1.resource }
+            let earlier = facts.problem(kind, of: upstream)?.cause as? Self
+            return Self(resources: sorted.map(\.resource), error: sorted.compactMap(\.error).first ?? earlier?.error)
+                .finding(
+                    .warning, upstream,
+                    with: sorted.map {
+                        BrokerObject($0.type == "queue" ? .queue : .exchange, $0.resource, in: $0.vhost)
+                    },
+                    lasted: links.map { $0.ran.duration { !$0 } }.max() ?? 0)
+        }
+    }
+
+    var summary: String {
+        "the federation link of \(resources.listed) is down" + (error.map { ": \($0.prefix { !$0.isNewline })" } ?? "")
+    }
+    var size: Double { Double(resources.count) }
+    var evidence: [String] { ["Not running: \(resources.count.counting("link")) to this upstream."] }
+    var outlook: String? { "No messages arrive from the upstream. They wait there, as long as its limits allow." }
+    var remedies: [Remedy] { [Remedy("Check that the upstream is reachable and the credentials are correct.")] }
+}

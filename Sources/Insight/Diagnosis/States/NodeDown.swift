@@ -1,0 +1,84 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// A node does not serve clients.
+struct NodeDown: Rule {
+    static let kind = Problem.Kind.nodeDown
+    static let layer = Layer.state
+    static let explains: Set<Problem.Kind> = [
+        .partition, .queueDown, .noConsumer, .workWaits, .unconfirmed, .silentPublisher, .connectionChurn,
+        .shovelStopped,
+        .federationDown,
+    ]
+
+    let node: NodeReport
+    let serving, away, nodes: Int
+    /// Whether the broker keeps its definitions in Mnesia, which goes on without a majority. RabbitMQ 4 may do either.
+    let hasMnesia: Bool
+
+    static func find(in facts: Facts) -> [Finding] {
+        let nodes = facts.observed.nodes
+        let hasMnesia = facts.observed.broker.map { $0.isRabbitMQ && !$0.capabilities.isAtLeast(4, 0) } == true
+        return nodes.filter { $0.state != .running && $0.state != .unknown }.map { node in
+            let cause = Self(
+                node: node, serving: nodes.count(where: \.state.isServing), away: nodes.count(where: \.state.isAway),
+                nodes: nodes.count, hasMnesia: hasMnesia)
+            var finding = cause.finding(
+                [.draining, .stopped, .starting].contains(node.state) ? .warning : .critical,
+                BrokerObject(.node, node.name),
+                lasted: node.since.map { facts.now - $0 } ?? 0)
+            if node.since != nil { finding.isBeginKnown = node.isSinceExact == true }
+            return finding
+        }
+    }
+
+    var summary: String {
+        let observer = node.seenFrom.map { $0.isEmpty ? "the nodes that were asked" : $0 }
+        return switch node.state {
+        case .minority: "cannot reach a majority of the nodes"
+        case .cutOff where node.isSplit == true: "split brain: it has not rejoined since a partition"
+        case .cutOff: "cut off from \(observer ?? "the other nodes")"
+        case .silent: "silent: it does not answer" + (observer.map { " " + $0 } ?? "")
+        case .down: "down" + (observer.map { ", or cut off from " + $0 } ?? "")
+        case .stopped: "stopped on purpose"
+        case .draining: "in maintenance: refuses clients"
+        case .stray: "stray: it is running as a separate cluster"
+        case .degraded: "degraded: its quorum queue members are not running"
+        default: node.state.rawValue
+        }
+    }
+
+    var evidence: [String] {
+        (node.evidence.map { ["It \($0)."] } ?? [])
+            + [
+                "\(serving) of \(nodes.counting("node")) \(serving + away < nodes ? "are known to serve" : "serve") clients."
+            ]
+    }
+
+    var outlook: String? {
+        if node.isSplit == true || hasMnesia && node.state == .cutOff {
+            return
+                "Both sides accept messages for mirrored queues. "
+                + "The side that restarts loses its messages, even with autoheal."
+        }
+        if node.state == .degraded { return "Its quorum queues can tolerate one less failure." }
+        if serving * 2 > nodes {
+            return "Quorum queues continue with their other members."
+                + (node.state == .draining ? "" : " Classic queues on this node are unavailable.")
+        }
+        return away * 2 >= nodes ? "Without a majority, quorum queues and topology changes are blocked." : nil
+    }
+
+    var remedies: [Remedy] {
+        let text =
+            switch node.state {
+            case _ where node.isSplit == true:
+                "Save the messages of the side that you trust less, then restart its nodes."
+            case .minority, .cutOff: "Repair the network between the nodes."
+            case .stray, .degraded:
+                "Check its data directory. If that was lost, remove the node from the cluster and let it join again."
+            default: "Bring the node back."
+            }
+        return [Remedy(.restartNode, text)]
+    }
+}

@@ -1,0 +1,37 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// The state of a queue says that it does not serve clients.
+struct QueueDown: Rule {
+    static let kind = Problem.Kind.queueDown
+    static let layer = Layer.state
+    static let explains: Set<Problem.Kind> = [.noConsumer, .stuckConsumer, .workWaits, .silentPublisher]
+
+    let state: String
+    let nodes: [String]
+
+    static func find(in facts: Facts) -> [Finding] {
+        let down = Set(facts.observed.nodes.filter(\.state.isAway).map(\.name))
+        // A list that has hung shows queues as down when their node is back already.
+        let backAt = facts.observed.nodes.filter { $0.state == .running }.compactMap(\.since).max() ?? -.infinity
+        return facts.observed.queues.records.values.compactMap { record in
+            guard let queue = record.info, !queue.isServing,
+                !down.isEmpty || record.readAt ?? 0 > backAt + facts.lag || facts.isOpen(kind, .queue(queue.id))
+            else { return nil }
+            let nodes = queue.members ?? queue.node.map { [$0] } ?? []
+            return Self(state: queue.state ?? "", nodes: nodes)
+                .finding(
+                    .critical, .queue(queue.id), with: nodes.filter(down.contains).map { BrokerObject(.node, $0) },
+                    lasted: 0)
+        }
+    }
+
+    var summary: String { state == "minority" ? "unavailable: most of its members are down" : "unavailable: \(state)" }
+    var evidence: [String] {
+        ["The broker reports the state \"\(state)\"." + (nodes.isEmpty ? "" : " The queue is on \(nodes.listed).")]
+    }
+    var outlook: String? {
+        "Nothing can be published to it or consumed from it until its node, or a majority of its members, is back."
+    }
+    var remedies: [Remedy] { [Remedy("Bring its nodes back.")] }
+}

@@ -1,0 +1,44 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// A node is short of memory or disk space, so every node blocks publishers (RabbitMQ, "Memory and Disk Alarms").
+struct ResourceAlarm: Rule {
+    static let kind = Problem.Kind.alarm
+    static let layer = Layer.state
+    static let explains: Set<Problem.Kind> = [
+        .memoryLow, .diskLow, .publisherHeldBack, .workWaits, .unconfirmed, .silentPublisher, .shovelStopped,
+        .connectionLeak, .stuckConsumer,
+    ]
+
+    private static let maxNamedClients = 8
+
+    let resources: [String]
+    /// The names of the clients that have tried to publish.
+    let blocked: [String]
+    /// What else helps depends on what holds the bytes, which its effects tell.
+    let remedies: [Remedy]
+
+    static func find(in facts: Facts) -> [Finding] {
+        (facts.observed.nodes + facts.observed.alarmed).compactMap { node in
+            guard let alarms = node.alarms, !alarms.isEmpty, node.state.isServing else { return nil }
+            let blocked = facts.observed.connections.values.map(\.info).filter { $0.state == "blocked" }
+            let remedies = alarms.map { ByteUse.raising($0 == "memory" ? .memory : .disk, facts) }
+            return Self(resources: alarms, blocked: blocked.map(\.title).sorted(), remedies: remedies).finding(
+                .critical, BrokerObject(.node, node.name), lasted: 0)
+        }
+    }
+
+    var summary: String { "\(resources.listed) alarm: all publishers are blocked" }
+    var size: Double { resources.count > 1 ? .greatestFiniteMagnitude : 0 }
+
+    var evidence: [String] {
+        guard !blocked.isEmpty else { return ["The node reports the alarm."] }
+        let named = blocked.distinctNames.prefix(Self.maxNamedClients).joined(separator: ", ")
+        let rest = blocked.distinctNames.count > Self.maxNamedClients ? " and others" : ""
+        return ["The node reports the alarm.", "It blocks \(blocked.count.counting("connection")): \(named)\(rest)."]
+    }
+
+    var outlook: String? {
+        "Publishers wait until the alarm clears. Consumers continue, unless they share a connection with a publisher."
+    }
+}

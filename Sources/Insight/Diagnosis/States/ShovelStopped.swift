@@ -1,0 +1,60 @@
+import WarrenBasics
+import WarrenManagementModel
+import WarrenTopology
+
+/// A shovel moves nothing.
+struct ShovelStopped: Rule {
+    static let kind = Problem.Kind.shovelStopped
+    static let layer = Layer.state
+    static let needs = [Source.shovels]
+    static let explains: Set<Problem.Kind> = [
+        .noConsumer, .stuckConsumer, .slowConsumers, .silentPublisher, .queueFull, .messagesExpire, .workWaits,
+    ]
+
+    /// Nil if no node reports the shovel.
+    let state: String?
+    let reason: String?
+    let pending: Int?
+
+    static func find(in facts: Facts) -> [Finding] {
+        facts.observed.shovels.values.compactMap { record in
+            let shovel = record.info
+            // A shovel that cannot connect is started again and again, so all states but "running" count as one.
+            let stopped = record.ran.duration { !$0 }
+            guard stopped >= facts.lag, shovel.state != "paused" else { return nil }
+            let subject = record.forwarder.object
+            let ends = [record.forwarder.source, record.forwarder.destination].compactMap { $0 }
+            let queues = ends.filter { $0.isLocal && $0.isQueue }.map(\.id)
+            let earlier = facts.problem(kind, of: subject)?.cause as? Self
+            return Self(state: shovel.state, reason: shovel.reason ?? earlier?.reason, pending: shovel.pending)
+                .finding(
+                    .warning, subject, with: queues.filter { facts.observed.queues[$0] != nil }.map(BrokerObject.queue),
+                    lasted: stopped)
+        }
+    }
+
+    private var isBlocked: Bool { state == "blocked" }
+
+    var summary: String {
+        // RabbitMQ prints the reason as an Erlang term, a text with its quotes.
+        isBlocked
+            ? "the shovel is blocked by its destination"
+            : "the shovel is not running" + (reason.map { ": " + $0.replacing("\"", with: "") } ?? "")
+    }
+
+    var evidence: [String] {
+        [state.map { "Its state is \"\($0)\"." } ?? "It is defined, but no node reports it."]
+            + (pending ?? 0 > 0 ? ["It holds \((pending ?? 0).counting("message")) that it cannot pass on."] : [])
+    }
+
+    var outlook: String? { "Messages wait at its source." }
+
+    var remedies: [Remedy] {
+        [
+            Remedy(
+                isBlocked
+                    ? "Clear the alarm of the destination broker."
+                    : "Check that its source and destination are reachable and the credentials are correct.")
+        ]
+    }
+}

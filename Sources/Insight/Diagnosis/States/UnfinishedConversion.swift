@@ -1,0 +1,35 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// The temporary queue of a conversion exists, and no process holds the conversion's lock.
+struct UnfinishedConversion: Rule {
+    static let kind = Problem.Kind.unfinishedConversion
+    static let layer = Layer.state
+    static let explains: Set<Problem.Kind> = [.noConsumer, .workWaits]
+
+    let names: ConversionNames
+    /// In the temporary queue; nil if the broker does not report them yet.
+    let messages: Int?
+
+    static func find(in facts: Facts) -> [Finding] {
+        facts.observed.queues.records.compactMap { id, record in
+            guard ConversionNames.isTemporary(id) else { return nil }
+            let names = ConversionNames(id)
+            guard facts.observed.queues[names.lock] == nil else { return nil }
+            let messages = record.history.last?.total
+            return Self(names: names, messages: messages)
+                .finding(messages == 0 ? .warning : .critical, .queue(id), with: [.queue(names.queue)], lasted: 0)
+        }
+    }
+
+    var summary: String { "the conversion of \(names.queue.name) to a quorum queue is not finished" }
+    var evidence: [String] {
+        [
+            "Its temporary queue holds \(messages?.counting("message") ?? "an unknown number of messages"), and no process is converting it."
+        ]
+    }
+    var outlook: String? { "Consumers do not get the messages in the temporary queue, and new ones may go there too." }
+    var remedies: [Remedy] {
+        [Remedy(.convert, "Convert the queue again. That finishes the conversion or rolls it back.")]
+    }
+}

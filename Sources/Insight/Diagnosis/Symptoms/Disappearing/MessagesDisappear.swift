@@ -1,0 +1,179 @@
+import WarrenBasics
+import WarrenManagementModel
+import WarrenTopology
+
+/// Messages leave a queue without being acknowledged. That alone does not prove that they are lost, so it is only a warning: a
+/// cause must name the mechanism. It has at least one of these signs.
+struct MessagesDisappear: Rule {
+    static let kind = Problem.Kind.messagesDisappear
+    static let layer = Layer.symptom(.disappearing)
+
+    let unread: UnreadMessages?
+    let rejected: RejectedMessages?
+
+    static func find(in facts: Facts) -> [Finding] {
+        facts.queues.compactMap { queue in
+            guard let symptom = queue.disappearing else { return nil }
+            let isAlarm = symptom.unread != nil || symptom.rejected?.isDeliberate == false
+            return symptom.finding(
+                isAlarm ? .warning : .info, queue.object,
+                lasted: max(symptom.unread?.seconds ?? 0, symptom.rejected?.seconds ?? 0), chart: (.ready, queue.ready))
+        }
+    }
+
+    /// Nil if the queue shows no sign.
+    init?(_ queue: QueueFacts) {
+        unread = UnreadMessages(queue)
+        rejected = RejectedMessages(queue)
+        if unread == nil, rejected == nil { return nil }
+    }
+
+    var size: Double { (unread?.perSecond ?? 0) + (rejected?.perSecond ?? 0) }
+
+    var summary: String {
+        "\(size.messagesPerSecond) leave it without being \(rejected == nil ? "delivered" : "acknowledged")"
+    }
+
+    var evidence: [String] {
+        [
+            "More messages are published than its consumers finish, and the queue does not grow by the difference.",
+            "They may have an expiration of their own, be purged again and again, or go to a client that the broker does not count.",
+        ]
+    }
+
+    var remedies: [Remedy] {
+        [Remedy("Check whether its publishers set an expiration, and which other clients use the queue.")]
+    }
+}
+
+/// Messages leave a queue that is not full without ever being delivered.
+struct UnreadMessages: Sendable {
+    /// A queue whose oldest message expires holds everything that was published within its TTL. Priorities and samples of
+    /// different moments can lower that to this share.
+    private static let minBacklogShare = 0.5
+
+    let perSecond: Double
+    let seconds: Seconds
+    /// Whether the queue's settings and its backlog show that the messages expire.
+    let isExpiry: Bool
+
+    init?(_ queue: QueueFacts) {
+        let isLosingDelayQueue = queue.role == .delay && queue.deadLetterFate.isLost
+        guard queue.reachedLimit == nil, queue.role == .work || isLosingDelayQueue else { return nil }
+        let facts = queue.facts
+        let ttl = queue.rules.messageTTL.map(Seconds.init(milliseconds:))
+        // A consumer that leaves nothing ready keeps up, and one that came and went may not have been counted.
+        let hasBacklog = queue.history.values(from: facts.periods.recent).allSatisfy { $0.ready > 0 }
+        let isUnattended = ttl != nil && !queue.hasConsumers
+        guard ttl == 0 || hasBacklog || isUnattended, let (rate, period) = queue.unread else { return nil }
+        isExpiry = isLosingDelayQueue || ttl.map { Self.isOldEnough(queue, for: $0, over: period) } == true
+        // The broker's samples do not tell who the consumers were, so without a mechanism only Warren's own readings count.
+        guard isExpiry || period <= facts.watched else { return nil }
+        perSecond = rate
+        seconds = queue.history.map(\.unread).risingFor(atRate: rate, minGap: facts.lag)
+    }
+
+    private static func isOldEnough(_ queue: QueueFacts, for ttl: Seconds, over period: Seconds) -> Bool {
+        // The samples cannot show a backlog that lasts for less than the time between two of them.
+        guard ttl > queue.facts.lag else { return true }
+        let publishedWithinTTL = queue.published.rate(over: min(ttl, queue.history.span)) * ttl
+        let longest = queue.ready.values(from: period).max() ?? 0
+        return Double(longest) >= minBacklogShare * publishedWithinTTL
+    }
+}
+
+/// Consumers reject messages for good, and no queue gets them.
+struct RejectedMessages: Sendable {
+    /// Without a dead-letter exchange, a consumer may reject this share of the messages in order to discard them.
+    private static let deliberateShare = 0.05
+    /// So many rejected messages that have reached no dead-letter queue show that they have no route.
+    private static let minUnrouted = 10
+    /// The counts of the rejected messages and of their copies are of different moments, and may differ by this share.
+    private static let copyTolerance = 0.1
+
+    let perSecond: Double
+    let deliveriesPerSecond: Double
+    let seconds: Seconds
+    let fate: DeadLetterFate
+    /// Nil if they are rejected outright.
+    let deliveryLimit: Int?
+    /// The framework that rejects each failed message, and keeps a copy of some.
+    let framework: String?
+    let isDeliberate: Bool
+
+    init?(_ queue: QueueFacts) {
+        guard queue.latest.discarded > 0, let rate = queue.discardRate, let fate = Self.fate(in: queue) else {
+            return nil
+        }
+        let facts = queue.facts
+        let copies = Self.copies(of: queue)
+        let lostShare = copies?.missingShare ?? 1
+        guard lostShare > Self.copyTolerance else { return nil }
+        self.fate = fate
+        framework = copies?.framework
+        perSecond = rate * lostShare
+        seconds = queue.history.map(\.discarded).risingFor(atRate: rate, minGap: facts.periods.recent)
+        let deliveries = queue.history.map(\.firstDeliveries).rate(over: min(seconds, facts.periods.trend))
+        deliveriesPerSecond = max(rate, deliveries)
+        deliveryLimit = Self.reachedDeliveryLimit(of: queue, rejecting: rate)
+        let isRare = perSecond < Self.deliberateShare * deliveriesPerSecond
+        isDeliberate = fate == .noExchange && deliveryLimit == nil && isRare && !facts.troubled.contains(queue.object)
+    }
+
+    /// The limit, if the redeliveries are enough for at least half of the rejected messages to have reached it.
+    private static func reachedDeliveryLimit(of queue: QueueFacts, rejecting rate: Double) -> Int? {
+        let facts = queue.facts
+        guard queue.record.type == .quorum,
+            let limit = queue.record.info?.deliveryLimit ?? queue.rules.deliveryLimit(on: facts.observed.capabilities),
+            limit > 0
+        else { return nil }
+        return queue.history.map(\.redelivered).rate(over: facts.periods.trend) >= rate * Double(limit) / 2
+            ? limit : nil
+    }
+
+    /// A polling worker publishes a copy to its retry exchange or to an error queue before it rejects the original. The queues of
+    /// a virtual host share those, so the share of the rejected messages without a copy is that of them all.
+    private static func copies(of queue: QueueFacts) -> (missingShare: Double, framework: String)? {
+        guard queue.isPolled else { return nil }
+        let facts = queue.facts
+        for exchange in facts.frameworkExchanges[queue.id.vhost.exact] ?? [] {
+            guard let profile = FrameworkProfile.recognizing(exchange.info.name, as: .retryExchange) else { continue }
+            let neighbours = facts.queues.filter { $0.id.vhost === queue.id.vhost }
+            let polled = neighbours.filter(\.isPolled)
+            let copies =
+                [exchange.history.map(\.published)] + neighbours.filter { $0.role == .deadLetters }.map(\.published)
+            func missingShare(counting count: (Timeline<Int>) -> Int) -> Double {
+                let rejected = polled.reduce(0) { $0 + count($1.history.map(\.discarded)) }
+                let missing = copies.reduce(rejected) { $0 - count($1) }
+                let jitter = polled.reduce(0) { $0 + $1.delivered.change(over: facts.comparableTime) }
+                return missing > jitter && rejected > 0 ? Double(missing) / Double(rejected) : 0
+            }
+            // An error queue that was deleted has taken its count with it, so the last minutes must show the loss too.
+            let inAll = missingShare { $0.last ?? 0 }
+            let canCompare = copies.allSatisfy { $0.span >= facts.periods.long }
+            let lately = canCompare ? missingShare { $0.change(over: facts.periods.long) } : inAll
+            return (min(inAll, lately), profile.name)
+        }
+        return nil
+    }
+
+    /// Nil if they are kept. Where the bindings leave that open, the queues behind them tell.
+    private static func fate(in queue: QueueFacts) -> DeadLetterFate? {
+        guard !queue.deadLetterFate.isLost else { return queue.deadLetterFate }
+        let period = queue.facts.periods.trend
+        let targets = queue.deadLetterTargets
+        let discarded = queue.history.map(\.discarded)
+        let haveGotNothing = targets.allSatisfy {
+            $0.role == .deadLetters && !$0.rules.limitsLength && $0.history.unchangedFor >= period
+        }
+        guard queue.rules.deadLetterKey == nil, !targets.isEmpty, haveGotNothing, discarded.rises(over: period),
+            discarded.change(over: period) >= minUnrouted
+        else { return nil }
+        return .noRoute(exchange: queue.rules.deadLetterExchange ?? "", key: nil)
+    }
+}
+
+extension QueueFacts {
+    /// Whether its messages are taken with `basic.get` alone.
+    fileprivate var isPolled: Bool { !hasConsumers && record.info?.messageStats?.get?.value ?? 0 > 0 }
+}

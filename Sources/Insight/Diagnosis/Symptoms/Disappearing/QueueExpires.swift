@@ -1,0 +1,45 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// A queue will be deleted before its delayed messages are due. It expires while it has no consumer, whatever it holds, and its
+/// messages are not dead-lettered (RabbitMQ, "Time-to-Live and Expiration": queue TTL).
+struct QueueExpires: Rule {
+    static let kind = Problem.Kind.queueExpires
+    static let layer = Layer.symptom(.disappearing)
+
+    let messages: Int
+    let lifetime: Seconds
+    let delay: Seconds
+
+    static func find(in facts: Facts) -> [Finding] {
+        facts.queues.compactMap { queue in
+            guard queue.record.consumerCount == 0, let expires = queue.rules.expires,
+                let (messages, delay) = delayedMessages(of: queue), messages > 0, delay > expires
+            else { return nil }
+            // Each declaration and each `basic.get` renews the queue. One that has outlived its time is being renewed.
+            let lifetime = Seconds(milliseconds: expires)
+            guard min(queue.withoutConsumersFor, queue.total.duration { $0 > 0 }) <= lifetime + facts.lag else {
+                return nil
+            }
+            return Self(messages: messages, lifetime: lifetime, delay: Seconds(milliseconds: delay))
+                .finding(.warning, queue.object, lasted: 0)
+        }
+    }
+
+    /// The delay is in milliseconds.
+    private static func delayedMessages(of queue: QueueFacts) -> (count: Int, delay: Int)? {
+        if queue.role == .delay { return queue.rules.messageTTL.map { (queue.latest.ready, $0) } }
+        return queue.rules["delayed-retry-min"]?.integerValue.map { (queue.record.info?.messagesDelayed ?? 0, $0) }
+    }
+
+    var summary: String {
+        "it will expire with \(messages.counting("delayed message")): it is deleted after \(lifetime.asAge) without use, "
+            + "and the delay is \(delay.asAge)"
+    }
+
+    var evidence: [String] { ["It has no consumer. Neither a publish nor a waiting message counts as use."] }
+    var outlook: String? {
+        "Unless a client consumes or declares it in time, its messages are deleted, and not dead-lettered."
+    }
+    var remedies: [Remedy] { [Remedy("Make \"expires\" longer than the delay, or remove it.")] }
+}

@@ -1,0 +1,58 @@
+import WarrenBasics
+import WarrenManagementModel
+import WarrenTopology
+
+/// A running shovel publishes messages that reach no queue. The broker reports no error for it.
+struct ShovelWithoutTarget: Rule {
+    static let kind = Problem.Kind.shovelWithoutTarget
+    static let layer = Layer.symptom(.disappearing)
+    static let needs = [Source.shovels, .queues, .exchanges, .bindings]
+    static let explains = ShovelStopped.explains.union([.unroutable, .unackedGrowth, .hoardingConsumer])
+
+    let destination: Forwarder.End
+    /// Whether it holds the messages instead of dropping them, as a local shovel does for a missing queue.
+    let isStuck: Bool
+
+    static func find(in facts: Facts) -> [Finding] {
+        facts.observed.shovels.values.compactMap { record in
+            let shovel = record.forwarder
+            let runningFor = record.ran.duration { $0 }
+            // A new shovel may have declared its queue since the queues were read. At first they are read at each refresh.
+            let ranFromStart = facts.watched - runningFor < facts.lag
+            guard runningFor >= (ranFromStart ? facts.lag : facts.periods.recent), let destination = shovel.destination,
+                facts.targets(of: shovel) == []
+            else { return nil }
+            let source = facts.source(of: shovel)
+            let isStuck = destination.isQueue && record.info.pending ?? 0 > 0
+            let moved = max(
+                record.forwarded.change(over: facts.patience), source?.settled.change(over: facts.patience) ?? 0)
+            guard isStuck || moved > 0 else { return nil }
+            let exchange = BrokerObject(
+                .exchange, destination.isQueue ? "" : destination.id.name, in: destination.id.vhost)
+            return Self(destination: destination, isStuck: isStuck).finding(
+                isStuck ? .warning : .critical, shovel.object, with: [source?.object, exchange].compactMap { $0 },
+                lasted: 0)
+        }
+    }
+
+    var summary: String {
+        let effect = isStuck ? "is stuck" : "drops every message"
+        let cause = destination.isQueue ? "does not exist" : "routes them to no queue"
+        return "the shovel \(effect): \(destination.title) \(cause)"
+    }
+
+    var evidence: [String] {
+        ["It is running, and publishes to \(destination.title) in vhost \(destination.id.vhost)."]
+    }
+
+    var outlook: String? { isStuck ? "Messages wait at its source." : "Everything that reaches its source is lost." }
+
+    var remedies: [Remedy] {
+        [
+            Remedy(
+                destination.isQueue
+                    ? "Declare the queue again, and then restart the shovel."
+                    : "Bind a queue to the exchange, or delete the shovel.")
+        ]
+    }
+}

@@ -1,0 +1,54 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// A stream confirms the messages of a named publisher and stores none of them, because it has seen higher publishing IDs
+/// under that name (RabbitMQ, "Streams": deduplication of published messages).
+struct StreamDuplicates: Rule {
+    static let kind = Problem.Kind.streamDuplicates
+    static let layer = Layer.symptom(.disappearing)
+    static let needs: [Source] = [.streamPublishers, .queues]
+
+    /// A publisher that has restarted sends its last messages again on purpose, and has new ones within this time.
+    private static let resendTime: Seconds = 45
+
+    let client: Client?
+    let name: String
+    let perSecond: Double
+    let stored: Int
+
+    static func find(in facts: Facts) -> [Finding] {
+        facts.observed.streamPublishers.values.sorted { $0.info.reference ?? "" < $1.info.reference ?? "" }.compactMap {
+            publisher, confirmed in
+            guard let record = facts.observed.queues[publisher.queue], let stored = record.latest?.total else {
+                return nil
+            }
+            let still =
+                record.screening.map { (facts.observed.readAt[.queues] ?? 0) - $0.changedAt }
+                ?? record.history.map(\.total).unchangedFor
+            let earlier = facts.problem(kind, of: .queue(publisher.queue))?.cause as? Self
+            let window = min(earlier?.stored == stored ? .infinity : still, confirmed.span)
+            guard window >= facts.scaled(resendTime), confirmed.rises(over: min(window, facts.periods.trend)) else {
+                return nil
+            }
+            let cause = Self(
+                client: facts.client(of: publisher.connection, in: publisher.queue.vhost),
+                name: publisher.reference ?? "",
+                perSecond: confirmed.rate(over: window), stored: stored)
+            return cause.finding(.critical, .queue(publisher.queue), lasted: window, chart: (.publishes, confirmed))
+        }
+    }
+
+    var clients: [Client] { client.map { [$0] } ?? [] }
+    var size: Double { perSecond }
+    var summary: String {
+        "messages from \(client?.name ?? name) are confirmed but dropped as duplicates, \(perSecond.perSecond)"
+    }
+    var evidence: [String] { ["The publisher \"\(name)\" keeps getting confirms, but the stream does not grow."] }
+    var outlook: String? {
+        "Its messages are dropped until its publishing IDs pass the highest one that the stream has stored."
+    }
+
+    var remedies: [Remedy] {
+        [Remedy("Make the publisher ask for its last publishing ID when it starts, or publish without a name.")]
+    }
+}

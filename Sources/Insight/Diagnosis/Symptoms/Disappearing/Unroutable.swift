@@ -1,0 +1,148 @@
+import WarrenBasics
+import WarrenManagementModel
+import WarrenTopology
+
+/// Published messages match no binding, so the broker drops them or returns them.
+///
+/// The broker counts them for each virtual host and channel, but not for each exchange. An exchange is to blame if it passes on
+/// fewer messages than it gets; one that routes to several queues can hide that.
+struct Unroutable: Rule {
+    static let kind = Problem.Kind.unroutable
+    static let layer = Layer.symptom(.disappearing)
+    static let needs: [Source] = [.vhosts, .channels]
+    static let explains: Set<Problem.Kind> = [.silentPublisher]
+
+    /// So many messages may be published before their binding exists, as when an application starts.
+    private static let toleratedMessages = 4
+    /// An exchange is to blame if it lacks at least this share of the unexplained messages.
+    private static let blamedShare = 1.0 / 3
+    /// The rates are of different moments, so they never add up exactly. Beside messages that are dropped on purpose, those of
+    /// the vhost must be this many times as many, or those of one exchange this share of them.
+    private static let besideIntended = (ofVhost: 2.0, ofExchange: 0.1)
+
+    /// The types of exchanges at which consumers choose what they want.
+    private static let subscriptionTypes: Set<String> = ["topic", "fanout", "headers"]
+
+    let perSecond: Double
+    /// The time over which that rate is the average.
+    let period: Seconds
+    let isReturned: Bool
+    let clients: [Client]
+    /// Nil if the exchange is not known.
+    let hasBindings: Bool?
+    /// Whether the publisher may announce things without caring whether anything subscribes to them.
+    let mayBeIntended: Bool
+
+    /// An exchange that gets messages, and how many of them a second it does not pass on.
+    private struct Suspect {
+        let exchange: Observations.Tracked<ExchangeInfo>
+        let missing: Double
+        let isOptional: Bool
+    }
+
+    static func find(in facts: Facts) -> [Finding] {
+        facts.observed.vhosts.values.flatMap { findings(in: $0, facts) }
+    }
+
+    private static func findings(in vhost: Observations.Tracked<VhostInfo>, _ facts: Facts) -> [Finding] {
+        let name = vhost.info.name
+        let counter = vhost.history.map(\.unroutable)
+        guard let (rate, window) = facts.steadyRate(of: counter, slack: { _ in toleratedMessages }) else { return [] }
+        let exchanges = facts.observed.exchanges.values.filter {
+            $0.info.vhost === name && $0.history.last?.published ?? 0 > 0
+        }
+        // Exchanges must have been seen twice to tell which one it is.
+        let hasWaited = window > facts.periods.recent && facts.watched > facts.lag
+        let seenOnce = exchanges.filter { $0.history.span == 0 }
+        let mayBeOptional = seenOnce.contains { isOptional($0.info, facts) }
+        guard seenOnce.isEmpty || hasWaited && !mayBeOptional else { return [] }
+        let suspects = exchanges.filter { $0.history.map(\.published).change(over: window) > 0 }.map {
+            Suspect(exchange: $0, missing: $0.unrouted.rate(over: window), isOptional: isOptional($0.info, facts))
+        }.sorted { ($0.missing, $0.exchange.info.id) > ($1.missing, $1.exchange.info.id) }
+        let intended = suspects.filter(\.isOptional).reduce(0) { $0 + $1.missing }
+        let others = suspects.filter { !$0.isOptional }
+        let worst = others.first { $0.missing >= blamedShare * (rate - intended) }
+        let showsInVhost = rate > besideIntended.ofVhost * intended && !others.isEmpty
+        let showsInExchange = worst.map {
+            $0.missing > besideIntended.ofExchange * intended && $0.exchange.history.span >= facts.periods.recent
+        }
+        guard intended == 0 || showsInVhost || showsInExchange == true else { return [] }
+
+        let channels =
+            facts.channelsByVhost[name.exact]?.filter { $0.history.map(\.unroutable).change(over: window) > 0 } ?? []
+        func finding(_ exchange: ExchangeInfo?, perSecond: Double, namesClients: Bool) -> Finding {
+            let bindings = exchange.flatMap { facts.routing?.exchanges[$0.id]?.bindings }
+            let cause = Self(
+                perSecond: perSecond, period: window,
+                isReturned: vhost.history.map(\.dropped).change(over: window) == 0,
+                clients: namesClients ? channels.compactMap { facts.client(of: $0.info) } : [],
+                hasBindings: exchange.map { $0.name.isEmpty || bindings?.isEmpty == false },
+                mayBeIntended: exchange?.type.map(subscriptionTypes.contains) ?? true)
+            let queues = (bindings ?? []).filter { $0.destinationType == .queue }.map {
+                BrokerObject.queue($0.destinationID)
+            }
+            return cause.finding(
+                cause.isReturned || cause.mayBeIntended ? .warning : .critical,
+                exchange.map { .exchange($0.id) } ?? BrokerObject(.vhost, name),
+                with: queues.filter { facts.isOpen(.silentPublisher, $0) },
+                lasted: counter.risingFor(atRate: rate, minGap: window / 2), chart: (.unroutable, counter))
+        }
+        // Each exchange is a problem of its own, so that muting one hides no other.
+        let leaking = others.filter { suspect in
+            suspect.exchange.info.id == worst?.exchange.info.id
+                || facts.steadyRate(of: suspect.exchange.unrouted, slack: { _ in toleratedMessages }) != nil
+        }
+        guard leaking.count <= 1 else {
+            return leaking.map { finding($0.exchange.info, perSecond: $0.missing, namesClients: false) }
+        }
+        let blamed = leaking.first ?? (others.count == 1 ? others[0] : nil)
+        return [
+            finding(blamed?.exchange.info, perSecond: max(rate - intended, blamed?.missing ?? 0), namesClients: true)
+        ]
+    }
+
+    /// Whether messages are unroutable, and only a second list of the exchanges can tell where.
+    static func awaitsExchanges(_ facts: Facts) -> Bool {
+        guard facts.has(.exchanges), facts.observed.exchanges.values.lazy.map(\.history.span).max() == 0 else {
+            return false
+        }
+        return facts.observed.vhosts.values.contains { $0.history.map(\.unroutable).change(over: facts.patience) > 0 }
+    }
+
+    /// Whether it loses nothing that matters by routing a message to no queue. The two plugins keep such messages.
+    private static func isOptional(_ exchange: ExchangeInfo, _ facts: Facts) -> Bool {
+        Purpose.optionalEvents.matches(exchange.name)
+            || ["x-delayed-message", "x-recent-history"].contains(exchange.type)
+            || exchange.name.isEmpty && facts.vhostsWithReplies.contains(exchange.vhost.exact)
+    }
+
+    var size: Double { perSecond }
+
+    var summary: String {
+        let from = clients.isEmpty ? "" : " from \(clients.map(\.name).distinctNames.listed)"
+        return "\(isReturned ? "returns" : "drops") \(perSecond.perSecond)\(from) as unroutable: "
+            + (hasBindings == false ? "it has no binding" : "no binding matches") + " (\(period.asAverage))"
+            + (mayBeIntended ? "; this may be intended" : "")
+    }
+
+    var evidence: [String] {
+        [
+            isReturned
+                ? "The publisher sets the mandatory flag, so it gets them back."
+                : "The broker confirms these messages, so the publisher does not notice."
+        ]
+    }
+
+    var remedies: [Remedy] {
+        let bind = Remedy(
+            hasBindings == nil ? nil : .bind, "Bind a queue for their routing key, or correct the key in the publisher."
+        )
+        let keep = Remedy("Give the exchange an alternate exchange, which keeps such messages and shows their keys.")
+        return [bind, keep] + (mayBeIntended ? [Remedy("If no consumer needs these messages, mute this problem.")] : [])
+    }
+}
+
+extension Observations.Tracked<ExchangeInfo> {
+    /// Rises with each message that the exchange passes on to no queue, unless copies for several queues hide that.
+    fileprivate var unrouted: Timeline<Int> { history.map { $0.published - $0.accepted } }
+}

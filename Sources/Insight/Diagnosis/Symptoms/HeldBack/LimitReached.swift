@@ -1,0 +1,48 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// A virtual host, a user or a connection has as many connections, queues or channels as it may have, so the broker refuses more.
+struct LimitReached: Rule {
+    static let kind = Problem.Kind.limitReached
+    static let layer = Layer.symptom(.heldBack)
+    static let needs: [Source] = [.limits, .connections]
+    static let explains: Set<Problem.Kind> = [.connectionChurn]
+
+    /// A client that asks for a lower limit has asked for just the few channels that it needs.
+    private static let minChannelLimit = 10
+
+    /// "max-connections", "max-queues", "max-channels" or "channel_max".
+    let name: String
+    let limit: Int
+
+    static func find(in facts: Facts) -> [Finding] {
+        let observed = facts.observed
+        let connections = observed.connections.values.map(\.info)
+        func used(_ limit: LimitInfo, of owner: (ConnectionInfo) -> String?) -> Int {
+            if limit.name == LimitInfo.queues { return observed.queues.ids.count { $0.vhost === limit.owner } }
+            let own = connections.filter { owner($0) === limit.owner }
+            return limit.name == LimitInfo.channels ? own.reduce(0) { $0 + $1.channels.asCount } : own.count
+        }
+        // A limit of 0 closes a vhost or a user on purpose.
+        let vhosts = observed.limits.vhosts.filter { $0.value > 0 && used($0, of: \.vhost) >= $0.value }.map {
+            ($0, BrokerObject(.vhost, $0.owner))
+        }
+        let users = observed.limits.users.filter { $0.value > 0 && used($0, of: \.user) >= $0.value }.map {
+            ($0, BrokerObject(.user, $0.owner))
+        }
+        let full = connections.filter {
+            $0.channelMax ?? 0 >= minChannelLimit && $0.channels ?? 0 >= $0.channelMax ?? 0
+        }.map {
+            (LimitInfo(owner: $0.name, name: "channel_max", value: $0.channelMax ?? 0), Client($0).object)
+        }
+        return (vhosts + users + full).map { Self(name: $0.name, limit: $0.value).finding(.warning, $1, lasted: 0) }
+    }
+
+    private var noun: String {
+        name == LimitInfo.queues ? "queue" : name == LimitInfo.connections ? "connection" : "channel"
+    }
+
+    var summary: String { "has reached its limit of \(limit.counting(noun)), so new ones are refused" }
+    var evidence: [String] { ["\(name) is \(limit.grouped), and that many are open."] }
+    var remedies: [Remedy] { [Remedy("Raise \(name), or remove the \(noun)s that are not needed.")] }
+}

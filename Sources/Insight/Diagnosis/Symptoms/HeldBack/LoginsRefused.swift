@@ -1,0 +1,36 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// The broker keeps refusing logins, as when a client still has an old password.
+struct LoginsRefused: Rule {
+    static let kind = Problem.Kind.loginsRefused
+    static let layer = Layer.symptom(.heldBack)
+    static let needs = [Source.logins]
+    static let explains: Set<Problem.Kind> = [.connectionChurn]
+
+    /// A person may mistype a password so many times.
+    private static let toleratedRefusals = 4
+
+    let perSecond: Double
+    let protocols: [String]
+
+    static func find(in facts: Facts) -> [Finding] {
+        let rising = facts.observed.refusedLogins.values.compactMap { info, count in
+            facts.steadyRate(of: count, slack: { _ in toleratedRefusals }).map {
+                (name: info.protocol, rate: $0.rate, count: count)
+            }
+        }
+        guard let worst = rising.max(by: { $0.rate < $1.rate }) else { return [] }
+        let cause = Self(perSecond: rising.map(\.rate).reduce(0, +), protocols: Set(rising.map(\.name)).sorted())
+        let lasted = worst.count.risingFor(atRate: worst.rate, minGap: facts.periods.recent)
+        return [cause.finding(.warning, .broker, lasted: lasted, chart: (.refusals, worst.count))]
+    }
+
+    var size: Double { perSecond }
+    var summary: String { "logins over \(protocols.listed) are being refused, \(perSecond.perSecond) on average" }
+    var evidence: [String] { ["The broker counts them by protocol, and does not say whose they are."] }
+    var outlook: String? { "These clients neither publish nor consume until they can log in." }
+    var remedies: [Remedy] {
+        [Remedy("Look in the broker's log for the user and the address, and correct the client's credentials.")]
+    }
+}

@@ -1,0 +1,44 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// Flow control keeps slowing a publisher down, because a queue or the disk cannot keep up (RabbitMQ, "Flow Control").
+struct PublisherHeldBack: Rule {
+    static let kind = Problem.Kind.publisherHeldBack
+    static let layer = Layer.symptom(.heldBack)
+    static let needs = [Source.channels]
+
+    let client: Client
+    let seconds: Seconds
+    let perSecond: Double
+
+    static func find(in facts: Facts) -> [Finding] {
+        facts.observed.inFlow.sorted { $0.key < $1.key }.compactMap { name, states in
+            // One look without the state does not end it, and two in a row remove the timeline.
+            guard states.span >= facts.lag, let channel = facts.observed.channels[name],
+                let client = facts.client(of: channel.info)
+            else { return nil }
+            let published = channel.history.map(\.published)
+            // Every burst meets flow control for a while.
+            return Self(client: client, seconds: states.span, perSecond: published.rate(over: states.span)).finding(
+                states.span >= facts.patience ? .warning : .info, client.object, lasted: states.span,
+                chart: (.publishes, published))
+        }
+    }
+
+    var clients: [Client] { [client] }
+    var summary: String {
+        "has been slowed down by flow control for \(seconds.asAge), to \(perSecond.perSecond) on average"
+    }
+    var evidence: [String] {
+        ["Its channel stays in the state \"flow\": it publishes faster than its queues can take messages."]
+    }
+    var outlook: String? { "Nothing is lost, but the publisher waits, and its own backlog may grow." }
+
+    var remedies: [Remedy] {
+        [
+            Remedy(
+                "Spread the messages over more queues, or check the node's disk. If this is a bulk import, mute the problem."
+            )
+        ]
+    }
+}

@@ -1,0 +1,38 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// A publisher waits for confirms, and none arrives.
+struct Unconfirmed: Rule {
+    static let kind = Problem.Kind.unconfirmed
+    static let layer = Layer.symptom(.heldBack)
+    static let needs = [Source.channels]
+
+    /// The election of a new leader delays confirms by up to half of this time.
+    private static let minWait: Seconds = 20
+
+    let client: Client
+    let waiting: Int
+    let seconds: Seconds
+
+    static func find(in facts: Facts) -> [Finding] {
+        guard facts.hasCounters else { return [] }
+        return facts.observed.unconfirmed.sorted { $0.key < $1.key }.compactMap { name, waits in
+            guard let channel = facts.observed.channels[name], let client = facts.client(of: channel.info) else {
+                return nil
+            }
+            let seconds = min(waits.span, channel.history.map(\.accepted).unchangedFor)
+            // A publisher whose messages are all refused gets no confirm either, but goes on publishing.
+            guard seconds >= facts.scaled(minWait),
+                channel.history.map(\.published).change(over: seconds) <= channel.info.messagesUnconfirmed ?? 0
+            else { return nil }
+            return Self(client: client, waiting: channel.info.messagesUnconfirmed ?? 0, seconds: seconds)
+                .finding(
+                    .warning, client.object, lasted: seconds, chart: (.publishes, channel.history.map(\.published)))
+        }
+    }
+
+    var clients: [Client] { [client] }
+    var summary: String { "waits for \(waiting.counting("confirm")), and none has arrived for \(seconds.asAge)" }
+    var evidence: [String] { ["A queue that it publishes to is not responding."] }
+    var remedies: [Remedy] { [Remedy("Check the nodes of the queues that it publishes to, and their disks.")] }
+}

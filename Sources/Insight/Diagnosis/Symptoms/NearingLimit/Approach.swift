@@ -1,0 +1,66 @@
+import WarrenBasics
+
+/// A level that will soon reach its limit, or is close to it already.
+///
+/// Memory and disk use rise and fall like a sawtooth, because the broker frees them in batches. So only the troughs count.
+struct Approach: Sendable {
+    /// The periods over which the troughs are compared. They do not depend on the patience, which is about consumers.
+    private static let periods: [Seconds] = [120, 540, 3_000]
+    /// A trend is trusted for this many times as long as it was seen.
+    private static let reach = 5.0
+    /// Each of the two steps from trough to trough must have this share of the whole rise. One jump is no trend.
+    private static let minStepShare = 0.25
+    /// A level is close to its limit once it has stayed there for this long.
+    private static let minCloseTime: Seconds = 30
+
+    /// How far the level is from the limit; not positive beyond it.
+    let room: Int
+    /// Nil unless it is rising.
+    let perSecond: Double?
+    /// By how much it has risen since its lowest known value.
+    let grown: Int
+    let lasted: Seconds
+    /// The period that shows the rise.
+    private let period: Seconds?
+
+    /// - Parameters:
+    ///   - levels: What is used, over time.
+    ///   - closeFrom: The level that is a problem even if it does not rise.
+    ///   - earlier: What was reported before. Its rise lasts while the level keeps heading for the limit.
+    init?(_ levels: Timeline<Int>, limit: Int, closeFrom: Int, earlier: Approach?) {
+        guard let level = levels.last else { return nil }
+        let room = limit - level
+        self.room = room
+        grown = level - (levels.rows.map(\.value).min() ?? level)
+        let closeFor = levels.duration { $0 >= closeFrom }
+        let isClose = level >= closeFrom && closeFor >= min(Self.minCloseTime, levels.span)
+        let trend = Self.periods.lazy.compactMap { period -> (rate: Double, period: Seconds)? in
+            let goesOn = period == earlier?.period && levels.change(over: period / 3) > 0
+            let rate = Self.rate(of: levels, over: period) ?? (goesOn ? levels.rate(over: period) : 0)
+            return rate > 0 && Double(room) / rate <= Self.reach * period ? (rate, period) : nil
+        }.first
+        guard trend != nil || isClose || room <= 0 else { return nil }
+        perSecond = room > 0 ? trend?.rate : nil
+        period = trend?.period
+        lasted = max(closeFor, trend?.period ?? 0)
+    }
+
+    /// The rise per second; nil unless the troughs rise, and the level is still rising and higher than it has been before.
+    private static func rate(of levels: Timeline<Int>, over period: Seconds) -> Double? {
+        let troughs = levels.valuesByThird(over: period).compactMap { $0.min() }
+        guard let first = troughs.first, let latest = troughs.last, let level = levels.last, latest > first else {
+            return nil
+        }
+        let minStep = minStepShare * Double(latest - first)
+        guard zip(troughs, troughs.dropFirst()).allSatisfy({ Double($1 - $0) >= minStep }),
+            Double(level - latest) >= minStep,
+            level > levels.values(from: levels.span, to: period).max() ?? .min
+        else { return nil }
+        return levels.rate(over: period)
+    }
+
+    var secondsLeft: Seconds? { perSecond.map { Double(room) / $0 } }
+
+    /// ", and will reach it in 3m", or nothing.
+    var forecast: String { secondsLeft.map { ", and will reach it in \($0.asAge)" } ?? "" }
+}

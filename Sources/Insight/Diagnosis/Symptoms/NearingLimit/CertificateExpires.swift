@@ -1,0 +1,47 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// A certificate of a node's listener will soon expire, or has.
+struct CertificateExpires: Rule {
+    static let kind = Problem.Kind.certificateExpires
+    static let layer = Layer.symptom(.nearingLimit)
+    static let needs = [Source.certificates]
+
+    /// The one that expires first comes first.
+    let certificates: [ExpiringCertificate]
+    /// Seconds since 1970.
+    let now: Seconds
+
+    static func find(in facts: Facts) -> [Finding] {
+        Dictionary(grouping: facts.observed.certificates, by: \.node).map { node, listed in
+            let certificates = listed.sorted { $0.expiresAt ?? .infinity < $1.expiresAt ?? .infinity }
+            // Clients may still get another certificate than the file has, so it is never critical.
+            return Self(certificates: certificates, now: facts.wallClock + facts.now).finding(
+                .warning, BrokerObject(.node, node), lasted: 0)
+        }
+    }
+
+    /// It names the file, because that may be a bundle of CA certificates and not the node's own certificate.
+    var summary: String {
+        guard let first = certificates.first else { return "a certificate expires" }
+        let file = first.file.split(separator: "/").last.map { " in \($0)" } ?? ""
+        return "a certificate\(file)\(first.port.map { " for port \($0)" } ?? "") \(expiry(of: first))"
+    }
+
+    var evidence: [String] { certificates.map { "A certificate in \($0.file) \(expiry(of: $0))." }.distinctNames }
+
+    private func expiry(of certificate: ExpiringCertificate) -> String {
+        guard let end = certificate.expiresAt else { return "expires within \(Diagnosis.certificateNoticeDays) days" }
+        return end > now ? "expires in \((end - now).asAge)" : "expired \((now - end).asAge) ago"
+    }
+
+    var outlook: String? { "Once it has expired, clients that verify it cannot connect." }
+
+    var remedies: [Remedy] {
+        [
+            Remedy(
+                "Replace the file, and check with a new connection that clients get the new certificate. If not, restart the node."
+            )
+        ]
+    }
+}

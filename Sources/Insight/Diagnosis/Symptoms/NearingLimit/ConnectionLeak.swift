@@ -1,0 +1,77 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// One user opens more and more connections from one host, and leaves them idle. The times at which they were opened tell that
+/// at the first look.
+struct ConnectionLeak: Rule {
+    static let kind = Problem.Kind.connectionLeak
+    static let layer = Layer.symptom(.nearingLimit)
+    static let needs = [Source.connections]
+    static let explains: Set<Problem.Kind> = [.limitReached, .queueLeak]
+
+    /// Pools of connections are usually smaller than this.
+    private static let minConnections = 20
+
+    let user: String?
+    let host: String?
+    let connections: Int
+    let perSecond: Double
+
+    static func find(in facts: Facts) -> [Finding] {
+        let busy = Set(
+            facts.observed.channels.values.filter {
+                $0.info.consumerCount ?? 0 > 0 || $0.history.map(\.published).change(over: facts.patience) > 1
+            }
+            .compactMap(\.info.connectionName))
+        // A device or a stream client has no channels, so it cannot be told whether it is idle.
+        let idle = facts.observed.connections.values.map(\.info).filter {
+            $0.protocol?.hasSuffix("0-9-1") != false && !busy.contains($0.name)
+        }
+        let groups = Dictionary(grouping: idle) {
+            [$0.vhost, $0.user, $0.peerHost, $0.client.given.map { NamePattern($0)?.text ?? $0 }]
+        }
+        return groups.values.filter { $0.count >= minConnections && facts.has(.channels) }.compactMap { group in
+            let listedAt = facts.wallClock + (facts.observed.readAt[.connections] ?? 0)
+            let ages = group.compactMap { $0.connectedAt.map { listedAt - Seconds(milliseconds: $0) } }.sorted()
+            guard let newest = group.max(by: { $0.connectedAt ?? 0 < $1.connectedAt ?? 0 }), let oldest = ages.last
+            else { return nil }
+            let names = Set(group.map(\.client.given))
+            let name = names.count == 1 ? newest.client.given : newest.client.given.flatMap { NamePattern($0)?.text }
+            let subject = BrokerObject(
+                .connection, name ?? "\(newest.user ?? "")@\(newest.peerHost ?? "")", in: newest.vhost ?? "")
+            // Some were opened in each third of a window. A pool is opened at once.
+            let window = facts.periods.forTrends.first { window in
+                (0..<3).allSatisfy { third in ages.contains { Int(max(0, $0 - ages[0]) * 3 / window) == third } }
+                    && ages[0] < window / 3 + facts.lag && oldest >= window
+            }
+            guard window != nil || facts.isOpen(kind, subject) else { return nil }
+            let span = window ?? facts.periods.trend
+            let owners = newest.user.map { [BrokerObject(.user, $0)] } ?? []
+            let vhost = [BrokerObject(.vhost, newest.vhost ?? "")].filter { facts.isOpen(.limitReached, $0) }
+            return Self(
+                user: newest.user, host: newest.peerHost, connections: group.count,
+                perSecond: Double(ages.count { $0 <= span }) / span
+            )
+            .finding(.warning, subject, with: [Client(newest).object] + owners + vhost, lasted: oldest)
+        }
+    }
+
+    var size: Double { perSecond }
+    var summary: String {
+        "opens connections and never closes them: \(connections.grouped) idle"
+            + (perSecond > 0 ? ", +\(perSecond.perSecond)" : "")
+    }
+    var evidence: [String] {
+        [
+            "They belong to the user \(user ?? "–") on \(host ?? "an unknown host"), were opened one after the other, and neither consume nor publish."
+        ]
+    }
+    var outlook: String? { "Each takes memory and a file descriptor, until the broker accepts no more connections." }
+    var remedies: [Remedy] {
+        [
+            Remedy(
+                "Make the application reuse one connection. Until then, restart it, or set max-connections for its user."
+            )
+        ]
+    }
+}

@@ -1,0 +1,98 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// A delivery is close to the consumer timeout, or has exceeded it and was delivered again (RabbitMQ, "Consumers": delivery
+/// acknowledgement timeout).
+struct ConsumerTimeout: Rule {
+    static let kind = Problem.Kind.consumerTimeout
+    static let layer = Layer.symptom(.nearingLimit)
+    static let explains = StuckConsumer.explains.union([.redeliveryLoop, .workRepeats])
+
+    /// The share of the timeout from which a delivery is close to it.
+    private static let nearShare = 0.6
+    /// The shares of the timeout that a wait and a pause between two deliveries must have to be that timeout. The samples miss
+    /// a part of each.
+    private static let observedShare = (ofWait: 0.9, ofPause: 0.8)
+    /// After each timeout, so many samples may find the message ready.
+    private static let samplesBetweenDeliveries = 2
+
+    let client: Client?
+    let heldSeconds: Seconds
+    let timeoutSeconds: Seconds
+    let hasTimedOut: Bool
+
+    static func find(in facts: Facts) -> [Finding] {
+        facts.queues.compactMap { queue in
+            // Between a timeout and the next delivery, the queue has no consumer that holds anything.
+            let earlier = facts.problem(kind, of: queue.object)?.cause as? Self
+            let isBetween =
+                earlier != nil && queue.latest.total > 0 && queue.settled.change(over: facts.patience) == 0
+                && queue.history.map { $0.unacked > 0 }.unchangedFor < facts.patience
+            return (Self(queue) ?? (isBetween ? earlier : nil)).map {
+                $0.finding(
+                    .warning, queue.object, lasted: $0.heldSeconds, chart: (.unacked, queue.history.map(\.unacked)))
+            }
+        }
+    }
+
+    init?(_ queue: QueueFacts) {
+        guard queue.latest.total > 0, queue.isCounted else { return nil }
+        let stall = queue.stalls.first
+        guard let consumer = stall?.consumer ?? queue.consumers.first, let timeout = queue.timeout(of: consumer) else {
+            return nil
+        }
+        // After a timeout the same message is delivered again, so the count of deliveries no longer tells its age.
+        let waited = min(queue.settled.unchangedFor, queue.total.duration { $0 > 0 })
+        let redelivered = queue.history.map(\.redelivered)
+        let wasRedelivered = waited >= Self.observedShare.ofWait * timeout && redelivered.change(over: waited) > 0
+        let hadLongPause = redelivered.rows.contains {
+            $0.until - $0.time >= Self.observedShare.ofPause * timeout && $0.until > redelivered.end - waited
+        }
+        let unheldSamples = queue.history.values(from: waited).count { $0.unacked == 0 }
+        let wasAlwaysHeld = unheldSamples <= Self.samplesBetweenDeliveries * Int(waited / timeout + 1)
+        hasTimedOut = wasRedelivered && hadLongPause && wasAlwaysHeld
+        guard hasTimedOut || stall?.seconds ?? 0 >= Self.nearShare * timeout else { return nil }
+        client = consumer.client
+        heldSeconds = hasTimedOut ? waited : stall?.seconds ?? 0
+        timeoutSeconds = timeout
+    }
+
+    var clients: [Client] { client.map { [$0] } ?? [] }
+
+    var summary: String {
+        let (name, timeout) = (client?.name ?? "its consumer", timeoutSeconds.asAge)
+        return hasTimedOut
+            ? "\(name) exceeded the consumer timeout of \(timeout), and is processing the same message again"
+            : "\(name) has held a message for \(heldSeconds.asAge), and is about to exceed the consumer timeout of \(timeout)"
+    }
+
+    var evidence: [String] {
+        ["Nothing was acknowledged for \(heldSeconds.asAge)."]
+            + (hasTimedOut ? ["A message was delivered again after the timeout."] : [])
+    }
+
+    var outlook: String? {
+        hasTimedOut
+            ? "If the job needs longer than the timeout, it starts again and again and never finishes."
+            : "In \((timeoutSeconds - heldSeconds).asAge) the broker takes the message back, and the job starts again."
+    }
+
+    var remedies: [Remedy] {
+        [
+            Remedy(
+                "If the job needs this long, raise consumer-timeout with a policy, or split the job. Otherwise restart the worker."
+            )
+        ]
+    }
+}
+
+extension QueueFacts {
+    /// Nil if it has none, or if the broker does not say.
+    func timeout(of consumer: Consumer) -> Seconds? {
+        // Since RabbitMQ 4.3, a classic queue ignores the timeout that the API still shows for its consumers.
+        let broker = facts.observed.capabilities
+        if broker.product == .rabbitMQ, broker.isAtLeast(4, 3), record.type == .classic { return nil }
+        let milliseconds = consumer.info.consumerTimeout ?? rules["consumer-timeout"]?.integerValue
+        return milliseconds.flatMap { $0 > 0 ? Seconds(milliseconds: $0) : nil }
+    }
+}

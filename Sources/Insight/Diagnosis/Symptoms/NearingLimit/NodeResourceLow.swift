@@ -1,0 +1,174 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// A node's memory is near the limit at which all publishers are blocked (RabbitMQ, "Memory Threshold and Limit").
+struct MemoryLow: Rule {
+    static let kind = Problem.Kind.memoryLow
+    static let layer = Layer.symptom(.nearingLimit)
+    static let needs = [Source.nodes]
+    /// Its summary names the transaction too, so one line is enough.
+    static let explains: Set<Problem.Kind> = [.openTransaction]
+
+    /// From this share of the limit, one garbage collection can set off the alarm.
+    private static let closeShare = 0.9
+    /// Below this share no rise is reported, because a node's memory grows quickly whenever its load does.
+    private static let minShare = 0.5
+
+    let gauge: NodeResources.Gauge
+    let approach: Approach
+    let use: ByteUse
+
+    static func find(in facts: Facts) -> [Finding] {
+        facts.observed.resources.compactMap { name, node in
+            let subject = BrokerObject(.node, name)
+            let earlier = facts.problem(kind, of: subject)?.cause as? Self
+            guard let gauge = node.latest.memory, gauge.limit > 0, gauge.share >= minShare,
+                let approach = Approach(
+                    node.memory, limit: gauge.limit, closeFrom: gauge.level(atShare: closeShare),
+                    earlier: earlier?.approach)
+            else { return nil }
+            let use = ByteUse(.memory, on: name, grown: approach.grown, facts)
+            return Self(gauge: gauge, approach: approach, use: use).finding(
+                .warning, subject, with: use.objects, lasted: approach.lasted, chart: (.memory, node.memory))
+        }
+    }
+
+    var clients: [Client] { use.clients }
+    var summary: String {
+        "memory is at \(Figures.percent(gauge.share))% of its limit\(approach.forecast): \(use.clause)"
+    }
+
+    var evidence: [String] {
+        let growth = approach.perSecond.map { " It grows by \(Figures.octets($0))/s on average." } ?? ""
+        return ["It uses \(Figures.bytes(gauge.level)) of \(Figures.bytes(gauge.limit)).\(growth)"] + use.evidence
+    }
+
+    var outlook: String? { approach.room > 0 ? "At the limit, the memory alarm blocks all publishers." : nil }
+    var remedies: [Remedy] { use.remedies }
+}
+
+/// A node's free disk space is near the limit at which all publishers are blocked (RabbitMQ, "Free Disk Space Alarms").
+struct DiskLow: Rule {
+    static let kind = Problem.Kind.diskLow
+    static let layer = Layer.symptom(.nearingLimit)
+    static let needs = [Source.nodes]
+
+    /// So few bytes above the limit can be gone between two of the node's checks.
+    private static let closeRoom = 50_000_000
+    /// The size of a stream's segments unless it sets one.
+    private static let defaultSegmentSize = 500_000_000
+
+    let gauge: NodeResources.Gauge
+    let approach: Approach
+    let use: ByteUse
+
+    static func find(in facts: Facts) -> [Finding] {
+        facts.observed.resources.compactMap { name, node in
+            let subject = BrokerObject(.node, name)
+            let earlier = facts.problem(kind, of: subject)?.cause as? Self
+            guard let gauge = node.latest.disk,
+                let approach = Approach(
+                    node.freeDisk.map { -$0 }, limit: -gauge.limit, closeFrom: -gauge.limit - closeRoom,
+                    earlier: earlier?.approach),
+                approach.room <= closeRoom || !isWithinRetention(approach, on: name, facts)
+            else { return nil }
+            let use = ByteUse(.disk, on: name, grown: approach.grown, facts)
+            return Self(gauge: gauge, approach: approach, use: use).finding(
+                .warning, subject, with: use.objects, lasted: approach.lasted, chart: (.freeDisk, node.freeDisk))
+        }
+    }
+
+    /// Whether streams account for the growth, and their retention will stop it before the limit.
+    private static func isWithinRetention(_ approach: Approach, on node: String, _ facts: Facts) -> Bool {
+        let growing = facts.queues(on: node).filter {
+            $0.record.type == .stream && $0.total.change(over: facts.patience) != 0
+        }
+        let bounds = growing.compactMap { stream in
+            stream.rules["max-length-bytes"]?.integerValue.map { retained in
+                let segment = stream.rules["stream-max-segment-size-bytes"]?.integerValue ?? defaultSegmentSize
+                return Double(retained) + Double(segment)
+            }
+        }
+        let most = bounds.reduce(0, +)
+        return Double(approach.grown) <= most && most < Double(approach.grown + approach.room)
+    }
+
+    var clients: [Client] { use.clients }
+
+    var summary: String {
+        let place = approach.room > 0 ? "\(Figures.bytes(approach.room)) above" : "below"
+        return "free disk space is \(place) its limit\(approach.forecast): \(use.clause)"
+    }
+
+    var evidence: [String] {
+        let loss = approach.perSecond.map { " It falls by \(Figures.octets($0))/s on average." } ?? ""
+        return ["\(Figures.bytes(gauge.level)) is free, and the limit is \(Figures.bytes(gauge.limit)).\(loss)"]
+            + use.evidence
+    }
+
+    var outlook: String? { approach.room > 0 ? "At the limit, the disk alarm blocks all publishers." : nil }
+    var remedies: [Remedy] { use.remedies }
+}
+
+/// A node is running out of file descriptors. There is no alarm for that, and the health checks still pass.
+struct DescriptorsLow: Rule {
+    static let kind = Problem.Kind.descriptorsLow
+    static let layer = Layer.symptom(.nearingLimit)
+    static let needs = [Source.nodes]
+
+    /// From this share of the limit, the clients of one failed node would not fit.
+    private static let closeShare = 0.8
+    /// Below this share no rise is reported, because clients connect in waves.
+    private static let minShare = 0.5
+
+    let gauge: NodeResources.Gauge
+    let approach: Approach
+    /// The user with the most connections to the node, if these take at least half of the descriptors.
+    let user: (name: String, connections: Int)?
+
+    static func find(in facts: Facts) -> [Finding] {
+        facts.observed.resources.compactMap { name, node in
+            let subject = BrokerObject(.node, name)
+            let earlier = facts.problem(kind, of: subject)?.cause as? Self
+            guard let gauge = node.latest.descriptors, gauge.limit > 0, gauge.share >= minShare,
+                let approach = Approach(
+                    node.descriptors, limit: gauge.limit, closeFrom: gauge.level(atShare: closeShare),
+                    earlier: earlier?.approach)
+            else { return nil }
+            let users = facts.observed.connections.values.filter { $0.info.node == name }.compactMap(\.info.user)
+            let counts = Dictionary(grouping: users, by: \.exact).map {
+                (name: $0.key.wrappedValue, connections: $0.value.count)
+            }
+            let user = counts.first { $0.connections * 2 > gauge.level }
+            return Self(gauge: gauge, approach: approach, user: user).finding(
+                .warning, subject, with: user.map { [BrokerObject(.user, $0.name)] } ?? [], lasted: approach.lasted,
+                chart: (.descriptors, node.descriptors))
+        }
+    }
+
+    var summary: String {
+        let reason = user.map { ": user \($0.name) has \($0.connections.counting("connection"))" } ?? ""
+        return
+            "uses \(gauge.level.grouped) of its limit of \(gauge.limit.counting("file descriptor"))\(approach.forecast)\(reason)"
+    }
+
+    var evidence: [String] { ["Each connection and each open file of a queue takes one descriptor."] }
+    var outlook: String? {
+        "At the limit, the node accepts no connections, and queues that need a file can fail. There is no alarm."
+    }
+
+    var remedies: [Remedy] {
+        [
+            Remedy("Let the clients share connections, or send some to another node."),
+            Remedy(
+                "Raise the node's limit (ulimit -n, or LimitNOFILE for systemd). That takes effect with its next start."
+            ),
+        ]
+    }
+}
+
+extension NodeResources.Gauge {
+    fileprivate var share: Double { Double(level) / Double(limit) }
+
+    fileprivate func level(atShare share: Double) -> Int { Int(share * Double(limit)) }
+}

@@ -1,0 +1,112 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// A queue is at its length limit, so it drops, dead-letters or refuses messages.
+struct QueueFull: Rule {
+    static let kind = Problem.Kind.queueFull
+    static let layer = Layer.symptom(.nearingLimit)
+    static let explains: Set<Problem.Kind> = [.deadLettersArriving, .messagesDisappear, .unconfirmed]
+
+    /// The queue has been full for as long as it has had this share of its present length.
+    private static let sameLengthShare = 0.9
+
+    let limit: QueueLimit
+    /// Nil if no counter proves that messages arrive.
+    let perSecond: Double?
+    let refuses: Bool
+    let fate: DeadLetterFate
+    let head: QueueHead
+    /// Nil if deliveries are not counted.
+    let outPerSecond: Double?
+
+    static func find(in facts: Facts) -> [Finding] {
+        facts.queues.compactMap { queue in
+            guard let limit = queue.reachedLimit, queue.role != .buffer else { return nil }
+            let unread = queue.history.map(\.unread)
+            // A full queue loses messages to a single burst too. Dead letters that arrive are in no counter of its own.
+            let burst = [facts.periods.recent, facts.patience, facts.periods.trend].first {
+                $0 <= queue.soundFor && unread.change(over: $0) > queue.unreadSlack(over: $0)
+            }
+            .flatMap { queue.published.change(over: $0) >= unread.change(over: $0) ? unread.rate(over: $0) : nil }
+            let arriving =
+                queue.role == .deadLetters
+                ? queue.failingSources.compactMap { $0.discardRate ?? $0.unreadRate }.reduce(0, +) : 0
+            let rate =
+                queue.unreadRate ?? burst
+                ?? (arriving > 0 && queue.ready.change(over: facts.periods.recent) == 0 ? arriving : nil)
+            let lasted = queue.ready.duration { Double($0) >= sameLengthShare * Double(queue.latest.ready) }
+            guard rate != nil || queue.latest.ready > 0 && lasted >= facts.periods.recent else { return nil }
+            let cause = Self(
+                limit: limit, perSecond: rate, refuses: queue.rules.refusesWhenFull, fate: queue.deadLetterFate,
+                head: queue.head,
+                outPerSecond: queue.isCounted ? queue.delivered.rate(over: facts.patience) : nil)
+            return cause.finding(
+                cause.severity(of: queue), queue.object,
+                with: cause.refuses ? [] : cause.fate.objects(in: queue.id.vhost), lasted: lasted,
+                chart: (.ready, queue.ready))
+        }
+    }
+
+    /// A queue of one message keeps the latest value, or a token.
+    private var keepsLatest: Bool { limit == .messages(1) && !refuses }
+
+    private func severity(of queue: QueueFacts) -> Problem.Severity {
+        if keepsLatest || limit == .messages(0) && !fate.isLost { return .info }
+        guard perSecond != nil else {
+            let hasOtherClients = queue.facts.observed.connections.values.contains {
+                $0.info.vhost === queue.id.vhost && ($0.info.isMQTT || $0.info.hasSessions)
+            }
+            return hasOtherClients && queue.role == .work && queue.latest.published == 0 || !queue.isCounted
+                ? .warning : .info
+        }
+        guard refuses else { return fate.isLost ? .critical : .warning }
+        // Only a publisher with confirms learns of the refusal.
+        let publishers =
+            queue.facts.channelsByVhost[queue.id.vhost.exact]?.filter { $0.history.last?.published ?? 0 > 0 } ?? []
+        return queue.role == .deadLetters || !publishers.isEmpty && publishers.allSatisfy { $0.info.confirm == false }
+            ? .critical : .warning
+    }
+
+    var size: Double { perSecond ?? 0 }
+
+    var summary: String {
+        if keepsLatest { return "keeps only its latest message" }
+        let full = "full at \(limit.words): "
+        guard let rate = perSecond?.perSecond else {
+            return full
+                + (refuses
+                    ? "new messages are refused"
+                    : "each new message \(fate.verb) the \(head.adjective)")
+        }
+        if refuses { return full + "refuses publishes at \(rate)" }
+        return full + "\(fate.verb) its \(head.adjective) messages at \(rate)"
+    }
+
+    var evidence: [String] {
+        guard !keepsLatest else { return ["Its length limit is 1, so each new message replaces the one before."] }
+        return [
+            perSecond.map { "Arrivals exceed deliveries by \($0.perSecond), yet the queue does not grow." },
+            outPerSecond.map {
+                $0 > 0
+                    ? "Its consumers take \($0.perSecond) on average, which is too slow."
+                    : "Nothing is being delivered."
+            },
+            refuses
+                ? "Only publishers that use confirms learn of a refusal. "
+                    + "Other queues keep their copies, so a retry creates duplicates there."
+                : "The \(head.adjective) messages \(fate.isLost ? "are lost" : "are not lost"): \(fate.clause).",
+        ].compactMap { $0 }
+    }
+
+    var remedies: [Remedy] {
+        guard !keepsLatest else { return [Remedy("Raise the limit if every message matters.")] }
+        return [
+            Remedy(
+                outPerSecond == 0
+                    ? "Get its consumers working, or raise the limit." : "Add consumers, or raise the limit."),
+            Remedy(.move, "Move messages to another queue to make room."),
+            refuses ? nil : fate.remedy,
+            Remedy(.purge, "If its messages are not needed, purge the queue. That deletes all ready ones."),
+        ].compactMap { $0 }
+    }
+}

@@ -1,0 +1,92 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// Queues with generated names pile up.
+struct QueueLeak: Rule {
+    static let kind = Problem.Kind.queueLeak
+    static let layer = Layer.symptom(.nearingLimit)
+    static let explains: Set<Problem.Kind> = [.noConsumer, .workWaits, .limitReached, .queueFull, .messagesExpire]
+
+    /// Fewer queues of one pattern may be shards or workers.
+    private static let minQueues = 20
+    /// A connection that consumes so many queues with random names has forgotten most of them.
+    private static let queuesPerOwner = 10
+    /// So many abandoned queues with random names are a leak even if no more are coming.
+    private static let minAbandoned = 50
+
+    let pattern: String
+    let queues: Int
+    let perSecond: Double
+    let withConsumers: Int
+    let client: Client?
+
+    static func find(in facts: Facts) -> [Finding] {
+        facts.observed.queues.families.compactMap { family, found in
+            let counts = found.sizes
+            guard let count = counts.last, count >= minQueues else { return nil }
+            let subject = BrokerObject.queue(family)
+            let rate = facts.leakRate(of: counts)
+            let isRandom = found.members.first.flatMap { NamePattern($0.name)?.isRandom } == true
+            let mayBeAbandoned =
+                isRandom
+                && found.members.count { facts.observed.queues.consumerCount(of: $0) ?? 0 == 0 } >= minAbandoned
+            guard rate != nil || mayBeAbandoned || facts.isOpen(kind, subject) else { return nil }
+            let members = found.members.compactMap(facts.queue)
+            let consumed = members.filter(\.hasConsumers)
+            let owners = Dictionary(
+                grouping: consumed.flatMap { $0.record.consumers ?? [] }.compactMap {
+                    facts.client(of: $0.channelDetails, in: family.vhost)
+                },
+                by: \.connection)
+            let owner =
+                owners.count == 1
+                ? owners.values.first?.first
+                : members.lazy.compactMap { $0.record.owner.flatMap { facts.observed.connections[$0] } }.first.map {
+                    Client($0.info)
+                }
+            // One queue for each client is normal. So is one that goes by itself, or that has another purpose than to be consumed.
+            let abandoned = members.count {
+                !$0.hasConsumers && $0.record.rules != nil && $0.rules.expires == nil && $0.role == .work
+            }
+            let isGrowing = rate != nil || facts.isOpen(kind, subject)
+            let isMostlyAbandoned = abandoned * 2 >= count
+            let hasFewOwners = isRandom && owners.count * queuesPerOwner <= consumed.count
+            let isUnused = isMostlyAbandoned || hasFewOwners
+            let isPiling = isGrowing && isUnused
+            let hasPiledUp = isRandom && abandoned >= minAbandoned
+            guard isPiling || hasPiledUp else { return nil }
+            let vhost = BrokerObject(.vhost, family.vhost)
+            return Self(
+                pattern: family.name, queues: count, perSecond: rate ?? 0, withConsumers: consumed.count, client: owner
+            )
+            .finding(
+                .warning, subject,
+                with: [vhost] + (owner?.user.map { [BrokerObject(.user, $0)] } ?? []) + members.map(\.object),
+                lasted: counts.notFallenFor, chart: (.queues, counts))
+        }
+    }
+
+    var clients: [Client] { client.map { [$0] } ?? [] }
+    var size: Double { perSecond }
+
+    var summary: String {
+        "\(client?.name ?? "a client") leaks queues: \(queues.grouped) with similar names"
+            + (perSecond > 0 ? ", +\(perSecond.perSecond)" : "")
+    }
+
+    var evidence: [String] {
+        [
+            "Their names are generated, and \(withConsumers == 0 ? "none" : withConsumers.grouped) of them \(withConsumers > 1 ? "have" : "has") a consumer."
+        ]
+            + (client == nil ? ["The broker does not report which client declared them."] : [])
+    }
+
+    var outlook: String? { "Each takes memory, and collects messages if it is bound." }
+
+    var remedies: [Remedy] {
+        [
+            Remedy("Make the application delete each queue, or use one reply queue."),
+            Remedy("Set \"expires\" for \(pattern) with a policy, so that unused ones are deleted."),
+        ]
+    }
+}

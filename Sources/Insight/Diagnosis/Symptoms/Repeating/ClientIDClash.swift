@@ -1,0 +1,58 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// An MQTT client ID has a new connection every few seconds. A broker closes a client's connection
+/// when another client connects with the same ID (MQTT 3.1.1, section 3.1.4), so two such clients take turns for ever.
+struct ClientIDClash: Rule {
+    static let kind = Problem.Kind.clientIDClash
+    static let layer = Layer.symptom(.repeating)
+    static let needs = [Source.connections]
+    static let explains: Set<Problem.Kind> = [.connectionChurn]
+
+    /// A device on a poor network reconnects too, but not so many times in a row.
+    private static let minConnections = 4
+    /// The time in which those connections are counted.
+    private static let period: Seconds = 180
+    /// So many of them must have followed the one before within half a minute.
+    private static let minQuickConnections = 2
+
+    let clientIDs: [String]
+
+    static func find(in facts: Facts) -> [Finding] {
+        let clashing = facts.observed.devices.values.filter { info, connectedAt in
+            let isOpen =
+                facts.problem(kind, of: BrokerObject(.user, info.user ?? ""))?.objects.contains(Client(info).object)
+                == true
+            let sinceLastConnection = facts.now - connectedAt.end + connectedAt.unchangedFor
+            guard sinceLastConnection < (isOpen ? facts.periods.trend : facts.patience) else { return false }
+            // The looks miss many connections, but some of those that they find follow each other closely.
+            let times = connectedAt.values(from: facts.scaled(period)).map(Seconds.init(milliseconds:))
+            let quick = zip(times, times.dropFirst()).count { $1 - $0 <= facts.periods.recent }
+            return isOpen || times.count >= minConnections && quick >= minQuickConnections
+        }
+        return Dictionary(grouping: clashing) { [$0.info.vhost, $0.info.user] }.values.map { devices in
+            let clients = devices.map { Client($0.info) }.sorted { $0.name < $1.name }
+            return Self(clientIDs: clients.map(\.name)).finding(
+                .warning, BrokerObject(.user, clients[0].user ?? ""),
+                with: clients.map(\.object) + [BrokerObject(.vhost, clients[0].vhost)],
+                lasted: devices.map { $0.connectedAt.risingFor(gap: facts.patience) }.max() ?? 0)
+        }
+    }
+
+    var size: Double { Double(clientIDs.count) }
+
+    var summary: String {
+        "\(clientIDs.listed) \(clientIDs.count == 1 ? "keeps" : "keep") reconnecting: two MQTT clients may share a client ID"
+    }
+
+    var evidence: [String] {
+        ["New connections with the same client ID keep arriving, only seconds apart."]
+    }
+    var outlook: String? {
+        "While one of the two clients is connected, the other is offline and misses its messages."
+    }
+
+    var remedies: [Remedy] {
+        [Remedy("Look for \"duplicate id\" in the broker's log, and give each device a client ID of its own.")]
+    }
+}

@@ -1,0 +1,114 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// A client opens connections that last only seconds: one for each message, or in a loop after an error.
+struct ConnectionChurn: Rule {
+    static let kind = Problem.Kind.connectionChurn
+    static let layer = Layer.symptom(.repeating)
+    static let needs = [Source.connections]
+
+    /// Connections per second that are a problem even if their user is not known.
+    private static let minAnonymousRate = 2.0
+    /// The number and the share of the looks that must find a short-lived connection: to begin the problem, and to keep it open.
+    /// A job that connects now and then is not there at most looks.
+    private static let minBusyLooks = (toBegin: (count: 3, share: 0.6), toLast: (count: 2, share: 0.3))
+    /// Publishes per second by which the rates of a vhost and of its channels differ by chance.
+    private static let publishNoise = 0.2
+    /// Above this many publishes per second, the listed channels drown those of the short-lived ones.
+    private static let drowningRate = 5.0
+
+    let clientName: String?
+    /// For the whole broker; nil if it does not count them.
+    let brokerPerSecond: Double?
+    /// The messages that these connections publish; nil if that cannot be told.
+    let publishesPerSecond: Double?
+
+    static func find(in facts: Facts) -> [Finding] {
+        let created = facts.observed.connectionsCreated
+        let rate = created.span > 0 ? created.rate(over: facts.periods.recent) : nil
+        let named = facts.observed.turnover.compactMap { user, turnover -> Finding? in
+            let subject = BrokerObject(.user, user.wrappedValue)
+            let isOpen = facts.isOpen(kind, subject)
+            let looks = turnover.looks.filter { facts.now - $0 <= facts.patience }
+            let visits = turnover.visits.filter { facts.now - $0.seenAt <= facts.patience }
+            let needed = isOpen ? minBusyLooks.toLast : minBusyLooks.toBegin
+            let busy = Set(visits.map(\.seenAt)).count + (turnover.hasNewcomer ? 1 : 0)
+            guard let vhost = visits.last?.vhost, busy >= needed.count,
+                Double(busy) >= needed.share * Double(looks.count - 1)
+            else { return nil }
+            let client = turnover.clientName.map { [BrokerObject(.connection, $0, in: vhost)] } ?? []
+            return Self(
+                clientName: turnover.clientName, brokerPerSecond: rate,
+                publishesPerSecond: unlistedPublishes(in: vhost, facts)
+            )
+            .finding(
+                .warning, subject, with: client + [BrokerObject(.vhost, vhost)],
+                lasted: facts.now - (visits.first?.seenAt ?? 0))
+        }
+        guard let rate, rate >= minAnonymousRate / (facts.isOpen(kind) ? 2 : 1),
+            created.rises(over: facts.periods.recent),
+            !named.contains(where: { ($0.cause as? Self)?.publishesPerSecond != 0 })
+        else { return named }
+        // A connection that lasts milliseconds is at no look, but its messages are in the statistics of its vhost. The lists are
+        // of different moments, so it takes long until their difference proves anything.
+        let suspects = facts.observed.vhosts.keys.sorted().compactMap { vhost -> (name: String, rate: Double)? in
+            guard let (listed, rest) = publishes(in: vhost.wrappedValue, over: facts.periods.trend, facts),
+                facts.watched >= facts.periods.trend
+            else { return nil }
+            return rest >= rate / 2 && rest > 2 * listed ? (vhost.wrappedValue, rest) : nil
+        }
+        guard let vhost = suspects.max(by: { $0.rate < $1.rate }) else {
+            let anonymous = Self(clientName: nil, brokerPerSecond: rate, publishesPerSecond: nil)
+            return named.isEmpty ? [anonymous.finding(.warning, .broker, lasted: facts.periods.recent)] : named
+        }
+        let cause = Self(clientName: nil, brokerPerSecond: rate, publishesPerSecond: vhost.rate)
+        return named + [cause.finding(.warning, BrokerObject(.vhost, vhost.name), lasted: facts.periods.trend)]
+    }
+
+    /// The publishes per second in a vhost that none of its listed channels accounts for. Nil if the others drown them.
+    private static func unlistedPublishes(in vhost: String, _ facts: Facts) -> Double? {
+        guard let (listed, rest) = publishes(in: vhost, over: min(facts.patience, facts.watched), facts) else {
+            return nil
+        }
+        if rest > listed / 2 + publishNoise { return rest }
+        return listed < drowningRate ? 0 : nil
+    }
+
+    /// The publishes per second of a vhost's listed channels, and the rest. Nil if they are not known.
+    private static func publishes(in vhost: String, over window: Seconds, _ facts: Facts) -> (
+        listed: Double, rest: Double
+    )? {
+        guard facts.observed.broker?.isRabbitMQ == true, facts.has(.channels), window >= facts.lag,
+            let all = facts.observed.vhosts[vhost.exact]?.history.map(\.published)
+        else { return nil }
+        let channels = (facts.channelsByVhost[vhost.exact] ?? []).map { channel in
+            channel.history.span >= facts.lag
+                ? channel.history.map(\.published).rate(over: window) : channel.info.messageStats?.publish?.rate ?? 0
+        }
+        return (channels.reduce(0, +), all.rate(over: window) - channels.reduce(0, +))
+    }
+
+    var size: Double { publishesPerSecond ?? 0 }
+
+    var summary: String {
+        let client = clientName ?? "a client"
+        return switch publishesPerSecond {
+        case nil:
+            "\(client) keeps opening and closing connections"
+                + (brokerPerSecond.map { ", up to \($0.perSecond)" } ?? "")
+        case 0?: "\(client) reconnects in a loop, and publishes nothing"
+        case let rate?: "\(client) opens a connection for each message, about \(rate.perSecond)"
+        }
+    }
+
+    var evidence: [String] {
+        ["Its connections last only seconds, so the list of connections misses most of them."]
+            + (brokerPerSecond.map { ["Across all clients, new connections arrive at \($0.perSecond)."] } ?? [])
+    }
+
+    var remedies: [Remedy] {
+        let keep = Remedy("Make the application keep one connection open, or put a pooling proxy in front of it.")
+        let read = Remedy("Look in the broker's log for the error that ends them, such as PRECONDITION_FAILED.")
+        return publishesPerSecond.map { $0 > 0 ? [keep] : [read] } ?? [read, keep]
+    }
+}

@@ -1,0 +1,130 @@
+import WarrenManagementModel
+import WarrenTopology
+
+/// Messages fail, wait and fail again, and their number does not level off as it would if retries succeeded or were given up.
+struct Retries: Sendable {
+    /// The way that a failed message takes back to the consumers.
+    private struct Loop {
+        /// Nil for a quorum queue's delayed retry.
+        var retryQueue: QueueFacts?
+        var waiting: Timeline<Int>
+        /// These three are counters.
+        var failures, fresh, finished: Timeline<Int>
+        var delay: Seconds = 0
+    }
+
+    /// Retries that succeed or are given up level off within so many delays.
+    private static let rounds = 5.0
+    /// Each waiting message must have failed so many times on average.
+    private static let minFailuresEach = 3
+    /// With this many times as many failures as new or finished messages, the same messages are circling.
+    private static let circlingFactor = 10
+    /// More traffic makes more retries too, so it may have risen by at most this factor.
+    private static let maxTrafficRise = 4.0 / 3
+    /// The problem lasts while this share of the messages still waits.
+    private static let lastingShare = 0.8
+    /// The least growth in messages: of the level, and of the peaks from one third of the period to the next. For large
+    /// counts, the square root of the count takes their place, because that is how far chance moves it.
+    private static let minGrowth = (ofLevel: 20.0, ofPeaks: 4.0)
+    /// Lower peaks than this are too irregular to compare.
+    private static let minPeak = 50
+    /// Nothing succeeds if this share of the attempts fails, and each new message has had so many attempts.
+    private static let totalFailure = (share: 0.9, attempts: 2)
+
+    /// Nil for a quorum queue's delayed retry.
+    let retryQueue: BrokerObject?
+    let waiting: Timeline<Int>
+    /// The most messages that have waited lately.
+    let count: Int
+    let failuresPerSecond: Double
+    let successesPerSecond: Double
+    /// Whether a framework counts the attempts, and gives up in the end.
+    let isBounded: Bool
+    let seconds: Seconds
+
+    init?(_ queue: QueueFacts, wasRetrying: Bool) {
+        guard queue.hasConsumers, queue.isCounted else { return nil }
+        let found = Self.loops(of: queue).lazy.compactMap { Self($0, of: queue, wasRetrying: wasRetrying) }.first
+        guard let found else { return nil }
+        self = found
+    }
+
+    private static func loops(of queue: QueueFacts) -> [Loop] {
+        let facts = queue.facts
+        if queue.delaysRetries, queue.latest.keptBack > 0 {
+            let delay = queue.rules["delayed-retry-max"]?.integerValue ?? queue.rules["delayed-retry-min"]?.integerValue
+            let loop = Loop(
+                waiting: queue.history.map(\.keptBack), failures: queue.history.map(\.redelivered),
+                fresh: queue.published,
+                finished: queue.settled, delay: Seconds(milliseconds: delay ?? 0))
+            return [loop]
+        }
+        // A consumer may reject into a delay queue, or publish there itself and acknowledge the original.
+        let delaying = (facts.deadLetterSources[queue.id] ?? []).filter { $0.role == .delay && $0.latest.ready > 0 }
+        let delayed = delaying.compactMap { retry -> Loop? in
+            let isRejected = queue.deadLetterTargets.contains { $0.id == retry.id }
+            guard isRejected || Purpose.retryQueue.matches(retry.id.name) else { return nil }
+            return Loop(
+                retryQueue: retry, waiting: retry.ready,
+                failures: isRejected ? queue.history.map(\.discarded) : retry.published, fresh: queue.published,
+                finished: queue.settled.subtracting(retry.published),
+                delay: Seconds(milliseconds: retry.rules.messageTTL ?? 0))
+        }
+        // A worker that holds the retries itself publishes each one again when it is due.
+        let scheduling = FrameworkProfile.schedulingQueues(of: queue.id.name).compactMap {
+            facts.queue(QueueID(vhost: queue.id.vhost, name: $0))
+        }
+        let scheduled = scheduling.filter { $0.latest.total > 0 }.map { retry in
+            Loop(
+                retryQueue: retry, waiting: retry.total, failures: retry.published,
+                fresh: queue.published.subtracting(retry.settled), finished: queue.settled.subtracting(retry.published))
+        }
+        return delayed + scheduled
+    }
+
+    private init?(_ loop: Loop, of queue: QueueFacts, wasRetrying: Bool) {
+        let period = max(queue.facts.periods.trend, Self.rounds * loop.delay)
+        let failed = loop.failures.change(over: period)
+        guard wasRetrying ? failed > 0 : loop.failures.rises(over: period),
+            let count = loop.waiting.values(from: period / 3).max()
+        else { return nil }
+        let fresh = max(loop.fresh.change(over: period), 0)
+        let finished = max(loop.finished.change(over: period), 0)
+        let isGrowing = Self.isGrowing(loop.waiting, to: count, over: period)
+        isBounded = loop.retryQueue?.holdsScheduledTasks == true
+
+        if isBounded {
+            // Tasks that were only scheduled wait there too. But then the work queue gets no fresh ones that all end up there.
+            let failsAlways = Double(failed) >= Self.totalFailure.share * Double(failed + finished)
+            let hasAttempts =
+                failed >= Self.totalFailure.attempts * fresh && fresh * 2 >= loop.waiting.change(over: period)
+            guard failsAlways, hasAttempts, isGrowing || wasRetrying else { return nil }
+        } else {
+            let traffic = loop.fresh.thirds(over: period) ?? []
+            let hasSteadyTraffic = Double(traffic.last ?? 0) <= Self.maxTrafficRise * Double(traffic.first ?? 0)
+            let pilesUp = isGrowing && hasSteadyTraffic
+            // Each message that is given up after a few attempts is still acknowledged, or published, once.
+            let isCircling = failed >= Self.circlingFactor * max(fresh, finished, 1)
+            let earlyCount = loop.waiting.values(from: period, to: period * 2 / 3).max() ?? 0
+            let lasts = wasRetrying && Double(count) >= Self.lastingShare * Double(earlyCount)
+            guard wasRetrying || failed >= Self.minFailuresEach * count, pilesUp || isCircling || lasts else {
+                return nil
+            }
+        }
+        retryQueue = loop.retryQueue?.object
+        waiting = loop.waiting
+        self.count = count
+        failuresPerSecond = loop.failures.rate(over: period)
+        successesPerSecond = max(0, loop.finished.rate(over: period))
+        seconds = loop.failures.risingFor(gap: period / 3)
+    }
+
+    private static func isGrowing(_ waiting: Timeline<Int>, to count: Int, over period: Seconds) -> Bool {
+        let chance = Double(count).squareRoot()
+        if Double(waiting.growth(over: period) ?? 0) >= max(minGrowth.ofLevel, 2 * chance) { return true }
+        // Messages that failed together come back together, so a sample may catch the retry queue nearly empty. Its peaks do not.
+        let peaks = waiting.valuesByThird(over: period).map { $0.max() ?? 0 }
+        let least = max(minGrowth.ofPeaks, chance / 2)
+        return peaks.last ?? 0 >= minPeak && zip(peaks, peaks.dropFirst()).allSatisfy { Double($1 - $0) >= least }
+    }
+}

@@ -1,0 +1,92 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// The consumers of a queue get the same messages again and again. It has at least one of these signs.
+struct WorkRepeats: Rule {
+    static let kind = Problem.Kind.workRepeats
+    static let layer = Layer.symptom(.repeating)
+    static let explains: Set<Problem.Kind> = [.workWaits]
+
+    let redeliveries: Redeliveries?
+    let retries: Retries?
+
+    static func find(in facts: Facts) -> [Finding] {
+        facts.queues.compactMap { queue in
+            guard let symptom = queue.repeating else { return nil }
+            let isAlarm = symptom.retries != nil || symptom.redeliveries?.isLoop == true
+            return symptom.finding(
+                isAlarm ? .warning : .info, queue.object,
+                lasted: max(symptom.redeliveries?.seconds ?? 0, symptom.retries?.seconds ?? 0))
+        }
+    }
+
+    /// Nil if the queue shows no sign.
+    init?(_ queue: QueueFacts) {
+        let earlier = queue.facts.symptoms[Self.self, of: queue.object]
+        redeliveries = Redeliveries(queue, wasLoop: earlier?.redeliveries?.isLoop == true)
+        retries = Retries(queue, wasRetrying: earlier?.retries != nil)
+        if redeliveries == nil, retries == nil { return nil }
+    }
+
+    var size: Double { (redeliveries?.perSecond ?? 0) + (retries?.failuresPerSecond ?? 0) }
+    var summary: String { "the same messages are processed again and again, \(size.perSecond) on average" }
+    var evidence: [String] { ["Failed messages keep coming back to its consumers."] }
+    var remedies: [Remedy] { [Remedy("Check the logs of its consumers for the error.")] }
+}
+
+/// The broker delivers messages again at a steady rate.
+struct Redeliveries: Sendable {
+    /// A consumer may restart so many times in a period. Each time, the messages that it holds are delivered again.
+    private static let toleratedRestarts = 3
+    /// The redeliveries for each ack at which a loop is certain, at which it still lasts, and which are worth a note.
+    /// Messages that fail once and then succeed make fewer redeliveries than acks.
+    private static let perAck = (certain: 1.5, lasting: 1.0, noted: 0.25)
+    /// A slow loop among quick messages shows in the queue's length: it never empties, and has its lowest length in this share
+    /// of the samples. Messages that come and go would make it vary.
+    private static let floorShare = 0.7
+    /// The redeliveries for each ack that such a loop must have.
+    private static let slowLoopPerAck = 0.15
+
+    /// False if they may also be many messages that each fail once.
+    let isLoop: Bool
+    let perSecond: Double
+    let acksPerSecond: Double
+    /// The time over which both rates are the average.
+    let period: Seconds
+    let seconds: Seconds
+
+    init?(_ queue: QueueFacts, wasLoop: Bool) {
+        guard queue.latest.redelivered > 0, !queue.delaysRetries else { return nil }
+        let redelivered = queue.history.map(\.redelivered)
+        let found = queue.facts.steadyRate(of: redelivered) { window in
+            let mostHeld = queue.history.values(from: window).map(\.unacked).max() ?? 0
+            return Self.toleratedRestarts * (mostHeld + 1)
+        }
+        guard let found, found.window >= queue.facts.periods.recent else { return nil }
+        perSecond = found.rate
+        period = found.window
+        acksPerSecond = queue.settled.rate(over: period)
+        seconds = redelivered.risingFor(gap: period / 3)
+        let isQuickLoop = perSecond >= (wasLoop ? Self.perAck.lasting : Self.perAck.certain) * acksPerSecond
+        isLoop = isQuickLoop || Self.isSlowLoop(in: queue, redelivered, wasLoop: wasLoop)
+        guard isLoop || perSecond >= Self.perAck.noted * acksPerSecond else { return nil }
+    }
+
+    private static func isSlowLoop(in queue: QueueFacts, _ redelivered: Timeline<Int>, wasLoop: Bool) -> Bool {
+        let period = queue.facts.periods.trend
+        let lengths = queue.history.values(from: period).map(\.total)
+        guard redelivered.rises(over: period), let floor = lengths.min(), floor > 0,
+            queue.ready.values(from: period).contains(0)
+        else { return false }
+        guard !wasLoop else { return true }
+        let isOftenAtFloor = Double(lengths.count { $0 == floor }) >= floorShare * Double(lengths.count)
+        return isOftenAtFloor && redelivered.rate(over: period) >= slowLoopPerAck * queue.settled.rate(over: period)
+    }
+}
+
+extension QueueFacts {
+    /// Whether returned messages wait before they are delivered again (RabbitMQ 4.3).
+    var delaysRetries: Bool {
+        record.info?.delayedRetry.map { $0 != "disabled" } ?? (rules["delayed-retry-type"] != nil)
+    }
+}

@@ -1,0 +1,52 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// A queue with consumers has lost its last binding and gets nothing, while the exchange still gets messages. That happens when
+/// a queue is deleted, and its client declares it again without binding it.
+struct LostBinding: Rule {
+    static let kind = Problem.Kind.lostBinding
+    static let layer = Layer.symptom(.stopped)
+    static let needs: [Source] = [.queues, .exchanges, .bindings]
+    static let explains: Set<Problem.Kind> = [.silentPublisher]
+
+    let binding: BindingInfo
+    let exchangePerSecond: Double
+    let seconds: Seconds
+
+    static func find(in facts: Facts) -> [Finding] {
+        facts.observed.lostBindings.sorted { $0.key < $1.key }.compactMap { id, lost in
+            guard let queue = facts.queue(id), queue.hasConsumers, facts.hasCounters,
+                let incoming = facts.observed.exchanges[lost.binding.sourceID]?.history.map(\.published)
+            else { return nil }
+            let seconds = min(facts.now - lost.at, queue.published.unchangedFor)
+            guard seconds >= facts.patience, incoming.rises(over: facts.patience) else { return nil }
+            // A queue that was declared again has new counters. One that still has its own may have been unbound on purpose.
+            let isDeclaredAgain = queue.latest.published == 0
+            return Self(binding: lost.binding, exchangePerSecond: incoming.rate(over: facts.patience), seconds: seconds)
+                .finding(
+                    isDeclaredAgain ? .warning : .info, queue.object, with: [.exchange(lost.binding.sourceID)],
+                    lasted: facts.now - lost.at)
+        }
+    }
+
+    var summary: String {
+        "it has lost its binding to \(binding.source), and has received nothing for \(seconds.asAge)"
+    }
+
+    var evidence: [String] {
+        [
+            "It has consumers, but no binding any more.",
+            "The exchange \(binding.source) still gets \(exchangePerSecond.messagesPerSecond) on average.",
+        ]
+    }
+
+    var outlook: String? { "It misses every message that is published until it is bound again." }
+
+    var remedies: [Remedy] {
+        let key = binding.routingKey.isEmpty ? "" : " with the key \(binding.routingKey)"
+        return [
+            Remedy(.bind, "Bind it to \(binding.source) again\(key)."),
+            Remedy("Make the application bind the queue whenever it declares it."),
+        ]
+    }
+}

@@ -1,0 +1,99 @@
+import WarrenManagementModel
+
+/// Consumers take messages, and yet the ready ones have grown for longer than in any burst before.
+struct BacklogGrowth: Sendable {
+    /// A backlog must have grown for this long, because most bursts are over sooner.
+    static let minTime: Seconds = 180
+    /// If the queue will be full within this time, the patience is enough instead.
+    private static let nearOverflow: Seconds = 600
+    /// A backlog that grows by fewer messages is not worth an alarm.
+    private static let minGrowth = 10
+
+    /// For how long there has been a backlog.
+    let seconds: Seconds
+    /// The time over which it has grown.
+    let period: Seconds
+    /// The average over that time; nil if deliveries are not counted.
+    let outPerSecond: Double?
+
+    init?(_ queue: QueueFacts, wasGrowing: Bool) {
+        guard queue.latest.ready >= Self.minGrowth, queue.role == .work else { return nil }
+        let facts = queue.facts
+        let ready = queue.ready
+        seconds = ready.duration { $0 > 0 }
+        let isAsLarge = ready.change(over: facts.periods.trend) > 0 || queue.reachedLimit != nil
+        let lasts = wasGrowing && isAsLarge
+        guard let period = Self.period(of: queue, backlogged: seconds) ?? (lasts ? facts.periods.trend : nil) else {
+            return nil
+        }
+        self.period = period
+        // A backlog that is held level by expiry drifts with the publish rate. That is a loss, and no growth.
+        if queue.reachedLimit == nil, let expiring = queue.unreadRate, expiring > ready.rate(over: period) {
+            return nil
+        }
+
+        outPerSecond =
+            queue.isCounted ? queue.history.map(\.firstDeliveries).rate(over: period) : queue.linkRate(over: period)
+        // Consumers that do nothing at all show another sign.
+        let isTaking = outPerSecond.map { $0 > 0 && queue.isTaking(within: facts.periods.trend) }
+        guard isTaking ?? queue.hasConsumers else { return nil }
+        // A client that has just woken up has had no time for the backlog.
+        guard lasts || queue.consumedFor >= (outPerSecond == nil ? period : facts.comparableTime) else { return nil }
+    }
+
+    /// The shortest period that shows the growth; nil if none does.
+    private static func period(of queue: QueueFacts, backlogged: Seconds) -> Seconds? {
+        let facts = queue.facts
+        let earlierBacklogs = queue.ready.map { $0 > 0 }.rows.dropLast().filter(\.value)
+        let longestEarlier = earlierBacklogs.map { $0.until - $0.time }.max() ?? 0
+        let isNearOverflow = queue.forecast?.seconds ?? .infinity < facts.scaled(nearOverflow)
+        let wait = isNearOverflow ? facts.patience : facts.scaled(minTime)
+        let least = max(wait, Habit.burstMargin * longestEarlier)
+        return [least, facts.periods.history].first {
+            $0 >= least && $0 <= backlogged && queue.ready.growth(over: $0) ?? 0 >= minGrowth
+        }
+    }
+}
+
+/// Consumers acknowledge messages, and yet hold more and more.
+struct UnackedSurplus: Sendable {
+    /// A smaller growth is the ordinary variation of the messages in flight.
+    private static let minGrowth = 10
+    /// Messages in flight grow with the traffic (Little's law). Consumers may hold what they acknowledge in this time.
+    private static let minHoldTime: Seconds = 1
+
+    /// For how long they have held messages.
+    let seconds: Seconds
+    /// The time over which their number has grown.
+    let period: Seconds
+
+    init?(_ queue: QueueFacts, wasGrowing: Bool) {
+        guard queue.latest.unacked >= Self.minGrowth, !queue.consumers.isEmpty, !queue.holdsScheduledTasks,
+            queue.isCounted
+        else { return nil }
+        let periods = queue.facts.periods
+        let unacked = queue.history.map(\.unacked)
+        let grown = periods.forTrends.first {
+            unacked.growth(over: $0) ?? 0 >= Self.minGrowth && queue.settled.rises(over: $0)
+        }
+        let lasts =
+            wasGrowing && unacked.change(over: periods.trend) > 0 && queue.settled.change(over: periods.trend) > 0
+        guard let period = grown ?? (lasts ? periods.trend : nil),
+            Double(queue.latest.unacked) > Self.minHoldTime * queue.settled.rate(over: period)
+        else { return nil }
+        self.period = period
+        seconds = unacked.duration { $0 > 0 }
+    }
+}
+
+extension QueueFacts {
+    fileprivate func isTaking(within seconds: Seconds) -> Bool { !isCounted || delivered.change(over: seconds) > 0 }
+
+    /// The deliveries per second to its consumers, if these are all AMQP 1.0 links.
+    fileprivate func linkRate(over window: Seconds) -> Double? {
+        guard let links = facts.consumingLinks[id], links.count == record.consumerCount,
+            links.allSatisfy({ $0.history.span >= facts.lag })
+        else { return nil }
+        return links.reduce(0) { $0 + $1.history.map(\.deliveryCount).rate(over: window) }
+    }
+}

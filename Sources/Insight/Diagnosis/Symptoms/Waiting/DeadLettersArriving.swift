@@ -1,0 +1,134 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// A dead-letter queue or an error queue is filling.
+struct DeadLettersArriving: Rule {
+    struct Origin: Sendable {
+        enum Reason: Sendable { case rejected, expired, overflowed }
+
+        let queue: String
+        /// Nil if an application publishes its failures itself.
+        let reason: Reason?
+        /// Of the messages that the queue gets; nil if they are not counted.
+        let share: Double?
+    }
+
+    static let kind = Problem.Kind.deadLettersArriving
+    static let layer = Layer.symptom(.waiting)
+
+    /// A smaller share of failures is everyday business.
+    private static let everydayShare = 0.05
+    /// The new dead letters that are worth a note, and an alarm.
+    private static let minGrowth = (ofNote: 3, ofAlarm: 10)
+    /// So many dead letters at once are worth a note.
+    private static let minBurst = 100
+    /// The thresholds of an alarm are divided by this while it lasts, so that it does not flap.
+    private static let hysteresis = 2
+
+    let count: Int
+    /// 0 if ``count`` messages have come in one burst.
+    let perSecond: Double
+    let origins: [Origin]
+    let forecast: Forecast?
+    /// See ``QueueFacts/growth``.
+    var recentGrowth = 0.0
+
+    static func find(in facts: Facts) -> [Finding] { facts.queues.compactMap(finding) }
+
+    static func finding(_ queue: QueueFacts) -> Finding? {
+        let facts = queue.facts
+        guard queue.latest.total > 0, queue.role == .deadLetters else { return nil }
+        guard let (_, window) = facts.steadyRate(of: queue.total, slack: { _ in minGrowth.ofNote - 1 }),
+            window >= facts.periods.recent
+        else {
+            return burst(into: queue)
+        }
+        let span = max(window, facts.periods.trend)
+        let filling = min(span, queue.total.risingFor(gap: window / 2) + facts.lag)
+        let rate = queue.total.rate(over: filling)
+        let cause = Self(
+            count: queue.latest.total, perSecond: rate, origins: origins(of: queue, rate: rate, over: filling),
+            forecast: queue.forecast, recentGrowth: queue.growth)
+        let wasAlarm = facts.problem(kind, of: queue.object)?.severity == .warning
+        let divisor = wasAlarm ? hysteresis : 1
+        let isMany = queue.total.change(over: span) >= minGrowth.ofAlarm / divisor
+        let share = cause.origins.map { $0.share ?? 1 }.max() ?? 1
+        return cause.finding(
+            isMany && share >= everydayShare / Double(divisor) ? .warning : .info, queue.object,
+            with: cause.origins.map { BrokerObject(.queue, $0.queue, in: queue.id.vhost) },
+            lasted: queue.total.risingFor(atRate: max(rate, 0), minGap: window / 2), chart: (.ready, queue.total))
+    }
+
+    /// Many messages that consumers have rejected at once in the last minutes. That is over, so it is no alarm.
+    private static func burst(into queue: QueueFacts) -> Finding? {
+        let window = queue.facts.periods.long
+        let count = queue.total.change(over: window)
+        let sources = queue.failingSources.filter {
+            $0.isCounted && $0.history.map(\.discarded).change(over: window) * 2 >= count
+        }
+        guard count >= minBurst, !sources.isEmpty else { return nil }
+        let origins = sources.map { Origin(queue: $0.id.name, reason: .rejected, share: nil) }
+        return Self(count: count, perSecond: 0, origins: origins, forecast: nil).finding(
+            .info, queue.object, with: sources.map(\.object),
+            lasted: queue.total.duration { $0 > queue.latest.total - count },
+            chart: (.ready, queue.total))
+    }
+
+    /// The queues whose counters lack messages. An error queue that applications publish to is named after its origin.
+    private static func origins(of queue: QueueFacts, rate: Double, over window: Seconds) -> [Origin] {
+        func share(_ rate: Double, of source: QueueFacts) -> Double? {
+            let traffic = max(
+                source.published.rate(over: window), source.history.map(\.firstDeliveries).rate(over: window))
+            // Nothing is known of a source that was read only once, so it is no alarm yet.
+            return traffic > 0 ? min(1, rate / traffic) : source.history.span == 0 ? 0 : nil
+        }
+        let sources = queue.failingSources
+        let proven = sources.compactMap { source -> (rate: Double, origin: Origin)? in
+            guard let own = source.discardRate ?? source.unreadRate else { return nil }
+            let reason: Origin.Reason =
+                source.discardRate != nil ? .rejected : source.reachedLimit != nil ? .overflowed : .expired
+            return (own, Origin(queue: source.id.name, reason: reason, share: share(min(own, rate), of: source)))
+        }
+        if !proven.isEmpty { return proven.sorted { $0.rate > $1.rate }.map(\.origin) }
+        let stem = queue.id.name.lastIndex { !$0.isLetter }.map { String(queue.id.name[..<$0]) }
+        let named =
+            sources.count == 1
+            ? sources[0] : stem.flatMap { queue.facts.queue(QueueID(vhost: queue.id.vhost, name: $0)) }
+        return named.map { [Origin(queue: $0.id.name, reason: nil, share: share(rate, of: $0))] } ?? []
+    }
+
+    var size: Double { perSecond }
+
+    var summary: String {
+        if perSecond == 0 {
+            return "has just received \(count.counting("message")) rejected by \(origins.map(\.queue).listed)"
+        }
+        let from =
+            switch origins.first?.reason {
+            case .rejected: "messages rejected by"
+            case .expired: "messages that expire in"
+            case .overflowed: "the overflow of"
+            case nil: origins.isEmpty ? "failed messages" : "failed messages from"
+            }
+        let share = origins.first?.share.flatMap { $0 == 0 ? nil : " (\(Figures.percent($0))% of its messages)" } ?? ""
+        let growth = recentGrowth > 0 ? " (\(recentGrowth.asGrowth)/min)" : ""
+        return "grows\(growth) due to \(from)"
+            + (origins.isEmpty ? "" : " \(origins.map(\.queue).listed)\(origins.count == 1 ? share : "")")
+    }
+
+    var evidence: [String] {
+        [
+            perSecond == 0
+                ? "They arrived all at once, and no more are arriving."
+                : "It holds \(count.counting("message")), keeps growing and has no consumer."
+        ]
+    }
+    var outlook: String? { forecast?.sentence }
+
+    var remedies: [Remedy] {
+        [
+            Remedy(.browse, "Look at the messages: they are grouped by their error."),
+            Remedy(.sendBack, "Send them back once the cause is fixed."),
+        ]
+    }
+}

@@ -1,0 +1,106 @@
+import WarrenManagementModel
+
+/// A consumer that holds messages and has acknowledged none for much longer than its work usually takes.
+struct Holder: Sendable {
+    /// A consumer that still gets deliveries and has room for more may collect a batch for this long.
+    private static let batchTime: Seconds = 300
+    /// The time for first jobs that hold up nothing. It is RabbitMQ's default consumer timeout.
+    private static let firstJobTime: Seconds = 1_800
+    /// The patience for a link. It is read at the moment itself, so it needs no allowance for late statistics.
+    private static let linkPatience: Seconds = 51
+
+    let client: Client?
+    /// Nil for a client whose messages no counter includes.
+    let consumer: QueueFacts.Consumer?
+    let held: Int
+    let seconds: Seconds
+
+    /// The longest stall first.
+    static func all(of queue: QueueFacts, earlier: [Holder]) -> [Holder] {
+        let facts = queue.facts
+        let known = earlier.compactMap(\.client)
+        let stuck = queue.stalls.filter { stall in
+            let isKnown = stall.consumer.client.map(known.contains) == true
+            // Scheduled tasks may be held for any time, which matters only if others wait meanwhile.
+            let seconds =
+                queue.holdsScheduledTasks ? min(stall.seconds, queue.ready.duration { $0 > 0 }) : stall.seconds
+            return seconds >= (isKnown ? facts.patience : limit(of: stall, queue))
+        }
+        let uncounted = queue.uncountedStalls.filter {
+            $0.seconds >= max(facts.scaled(linkPatience), Habit.jobMargin * queue.usualUncountedHold)
+        }
+        return stuck.map {
+            Holder(client: $0.consumer.client, consumer: $0.consumer, held: $0.held, seconds: $0.seconds)
+        }
+            + uncounted.map { Holder(client: $0.client, consumer: nil, held: $0.held, seconds: $0.seconds) }
+    }
+
+    /// For how long a consumer may hold messages without an acknowledgement.
+    private static func limit(of stall: QueueFacts.Stall, _ queue: QueueFacts) -> Seconds {
+        let facts = queue.facts
+        // A worker that schedules tasks acknowledges them when they begin, so a pause is as long as all its running jobs.
+        var limit = max(
+            queue.holdsScheduledTasks ? facts.periods.trend : facts.patience, Habit.jobMargin * queue.usualHold)
+        let hasRoom = stall.consumer.prefetch.map { stall.held < $0 } == true
+        if hasRoom, stall.held > 1, queue.delivered.unchangedFor < facts.patience {
+            limit = max(limit, facts.scaled(batchTime))
+        }
+        if hasRoom, queue.isOnFirstJobs { limit = max(limit, facts.scaled(firstJobTime)) }
+        // Jobs may take longer than the broker keeps samples. Then the age of the connection tells how long.
+        if stall.held == 1, let channel = stall.consumer.channel, let done = channel.last?.settled, done > 0,
+            channel.value(ago: channel.span)?.settled == done, let client = stall.consumer.client,
+            let age = facts.observed.connections[client.connection].flatMap({ facts.age(of: $0.info) })
+        {
+            limit = max(limit, Habit.jobMargin * (age - stall.seconds) / Double(done))
+        }
+        return limit
+    }
+}
+
+/// One consumer has taken the backlog, and needs minutes for it, while the others have nothing to do.
+struct Hoard: Sendable {
+    /// Fewer messages than this are an ordinary prefetch.
+    private static let minHeld = 50
+    /// It must hold this many times as many messages as the others do on average.
+    private static let imbalance = 10
+
+    let client: Client?
+    let held: Int
+    let acksPerSecond: Double
+    let seconds: Seconds
+
+    init?(_ queue: QueueFacts, wasHoarding: Bool) {
+        let facts = queue.facts
+        guard queue.latest.unacked >= Self.minHeld, queue.latest.ready == 0, queue.consumers.count > 1,
+            !queue.holdsScheduledTasks, let top = queue.busiestConsumer, let channel = top.channel,
+            channel.span >= facts.lag
+        else { return nil }
+        let held = min(channel.last?.unacked ?? 0, queue.latest.unacked)
+        self.held = held
+        client = top.client
+        acksPerSecond = channel.map(\.settled).rate(over: facts.patience)
+        seconds = queue.history.duration { $0.unacked >= Self.minHeld }
+
+        let others = queue.consumers.count - 1
+        let isLopsided = held >= Self.minHeld && held >= Self.imbalance * (queue.latest.unacked - held) / others
+        guard isLopsided, seconds >= facts.patience, acksPerSecond > 0 else { return nil }
+        guard !wasHoarding else { return }
+        // A large prefetch has the same effect as none. What it finishes soon is not worth an alarm.
+        let takesLong = Double(held) / acksPerSecond >= facts.periods.trend
+        let hasHeldThem = channel.duration { $0.unacked * 2 >= held } >= min(channel.span, facts.patience)
+        guard takesLong, hasHeldThem else { return nil }
+    }
+}
+
+extension QueueFacts {
+    /// How long its consumers have usually held messages before they acknowledged one.
+    var usualHold: Seconds { ([history] + consumers.compactMap(\.channel)).map(\.usualHold).max() ?? 0 }
+
+    /// The consumer whose channel holds the most messages.
+    var busiestConsumer: Consumer? { consumers.max { $0.channel?.last?.unacked ?? 0 < $1.channel?.last?.unacked ?? 0 } }
+
+    /// Whether its consumers keep taking new jobs at once and have not finished any yet, so that their pace is unknown.
+    var isOnFirstJobs: Bool {
+        latest.settled == 0 && latest.ready == 0 && latest.unacked > 0 && delivered.unchangedFor < facts.periods.trend
+    }
+}

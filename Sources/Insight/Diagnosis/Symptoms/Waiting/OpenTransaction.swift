@@ -1,0 +1,55 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// A channel publishes or acknowledges in a transaction, and does not commit it.
+struct OpenTransaction: Rule {
+    static let kind = Problem.Kind.openTransaction
+    static let layer = Layer.symptom(.waiting)
+    static let needs = [Source.channels]
+    static let explains: Set<Problem.Kind> = [.silentPublisher, .stuckConsumer, .unackedGrowth, .workWaits]
+
+    let client: Client
+    let publishes: Int
+    let acks: Int
+
+    static func find(in facts: Facts) -> [Finding] {
+        facts.observed.uncommitted.sorted { $0.key < $1.key }.compactMap { name, counts in
+            guard let channel = facts.observed.channels[name], let client = facts.client(of: channel.info),
+                facts.hasCounters
+            else { return nil }
+            // RabbitMQ counts publishes and acknowledgements when they are committed.
+            let watched = min(counts.notFallenFor, channel.history.map { $0.published + $0.settled }.unchangedFor)
+            // One that grows steadily is as old as it took to grow to this size.
+            let age =
+                watched >= facts.lag && counts.growth(over: watched) != nil
+                ? Double(counts.last ?? 0) / counts.rate(over: watched) : 0
+            guard max(watched, age) >= facts.periods.trend || watched > 0 && facts.isOpen(kind, client.object) else {
+                return nil
+            }
+            return Self(
+                client: client, publishes: channel.info.messagesUncommitted.asCount,
+                acks: channel.info.acksUncommitted.asCount
+            )
+            .finding(.warning, client.object, lasted: watched, chart: (.uncommitted, counts))
+        }
+    }
+
+    var clients: [Client] { [client] }
+
+    var summary: String {
+        let parts = [(publishes, "message"), (acks, "ack")].filter { $0.0 > 0 }.map { $0.counting($1) }
+        return "does not commit its transaction, which holds \(parts.listed)"
+    }
+
+    var evidence: [String] {
+        ["One of its channels uses transactions, and has neither committed nor rolled back for minutes."]
+    }
+
+    var outlook: String? {
+        publishes > 0
+            ? "These messages are in no queue yet. They are lost if the connection closes."
+            : "The acknowledged messages are delivered again if the connection closes."
+    }
+
+    var remedies: [Remedy] { [Remedy("Make the application commit. Do not close its connection before that.")] }
+}

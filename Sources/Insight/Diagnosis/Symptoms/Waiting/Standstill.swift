@@ -1,0 +1,122 @@
+import WarrenManagementModel
+
+/// Messages are ready, and the queue has made no progress for longer than it usually pauses. A client that polls, or that
+/// connects from time to time, makes progress too. A redelivery is none.
+struct Standstill: Sendable {
+    /// A deployment may interrupt the work for this long.
+    static let minTime: Seconds = 90
+    /// The same for a client that polls, until it has shown how long it pauses or works. Five minutes are a common schedule.
+    private static let firstPollingPause: Seconds = 330
+
+    let seconds: Seconds
+    /// False for messages that were put aside once, in a queue that never had a consumer.
+    let isAlarm: Bool
+    /// The queue's count of redeliveries when the standstill began.
+    private let redeliveredBefore: Int
+    private let observedAt: Seconds
+
+    init?(_ queue: QueueFacts, earlier: Standstill?) {
+        guard queue.role == .work, queue.record.consumerCount != nil else { return nil }
+        let facts = queue.facts
+        let progress = queue.history.map { $0.firstDeliveries + $0.settled + $0.emptyPolls }
+        let (idle, usualPause) = Self.idleTime(of: queue, progress: progress)
+        let redeliveredBefore = earlier?.redeliveredBefore ?? queue.history.value(ago: idle)?.redelivered ?? 0
+
+        let hasPolledOnce = queue.latest.emptyPolls > 0 && queue.record.consumedAt == nil && usualPause == 0
+        // No list names a client that holds a message from `basic.get`, so its job can only be judged here.
+        let isHeldByPoller = !queue.hasConsumers && queue.latest.unacked > 0
+        let least = facts.scaled(hasPolledOnce || isHeldByPoller ? Self.firstPollingPause : Self.minTime)
+        let usualJob = isHeldByPoller ? queue.history.usualHold : 0
+        let isOverdue = idle >= max(least, Habit.pauseMargin * usualPause, Habit.jobMargin * usualJob)
+        // While a consumer works on its first attempt, that may be a long job. `Holder` judges those.
+        let isFirstAttempt =
+            queue.hasConsumers && queue.latest.unacked > 0 && queue.latest.redelivered <= redeliveredBefore
+        // A consumer that has just arrived has had no time for the messages.
+        let hasNewConsumer =
+            queue.hasConsumers && facts.now - (queue.record.unconsumedAt ?? -.infinity) < facts.patience
+            && queue.latest.redelivered <= redeliveredBefore
+        let begins = isOverdue && !isFirstAttempt && !hasNewConsumer
+        let lasts = earlier != nil && Self.goesOn(in: queue, progress: progress)
+        guard begins || lasts else { return nil }
+
+        seconds = max(idle, earlier.map { $0.seconds + facts.now - $0.observedAt } ?? 0)
+        let isFed = queue.history.map { $0.published + $0.ready }.change(over: idle - facts.periods.recent) > 0
+        let isMeantToMove = queue.hasConsumers || queue.wasConsumed || queue.mayBeDelayQueue
+        isAlarm = isMeantToMove || isFed || earlier?.isAlarm == true
+        self.redeliveredBefore = redeliveredBefore
+        observedAt = facts.now
+    }
+
+    /// How often messages were delivered again during the standstill.
+    func redeliveries(in queue: QueueFacts) -> Int { queue.latest.redelivered - redeliveredBefore }
+
+    /// For how long messages have been ready without any progress, and how long such a pause usually is.
+    private static func idleTime(of queue: QueueFacts, progress: Timeline<Int>) -> (seconds: Seconds, usual: Seconds) {
+        let waited = queue.ready.duration { $0 > 0 }
+        if let links = queue.facts.consumingLinks[queue.id], links.count >= queue.record.consumerCount ?? 0 {
+            let quiet = links.map { queue.quietTime(of: $0.history.map(\.deliveryCount), or: queue.total.notFallenFor) }
+            return (quiet.reduce(min(waited, queue.consumedFor), min), queue.usualUncountedPause)
+        }
+        // Where nothing expires, a queue that gets shorter has had a consumer, also one that is not counted. Samples of different
+        // moments can make it seem shorter by what arrives in between.
+        let canExpire = queue.rules.messageTTL != nil || queue.rules.deadLetterExchange != nil
+        let jitter = queue.published.change(over: queue.facts.lag)
+        let sinceDrained = canExpire ? .infinity : queue.total.notFallenFor(byMoreThan: jitter)
+        // The list of consumers misses one that stays only for seconds, but its redeliveries show that it is counted.
+        let isRetried = queue.history.map(\.redelivered).change(over: queue.facts.patience) > 0
+        let witnessed = isRetried ? .infinity : max(queue.countedFor, queue.withoutConsumersFor)
+        return (min(waited, progress.unchangedFor, sinceDrained, witnessed), progress.usualPause { $0 > 0 })
+    }
+
+    /// A look at the messages delivers them, and finishes none.
+    private static func goesOn(in queue: QueueFacts, progress: Timeline<Int>) -> Bool {
+        let patience = queue.facts.patience
+        guard queue.hasConsumers else { return queue.latest.ready > 0 && queue.settled.change(over: patience) == 0 }
+        let hasUncountedConsumer = queue.record.consumers?.contains { !$0.isCounted } == true
+        return !hasUncountedConsumer && queue.facts.hasCounters && progress.change(over: patience) == 0
+    }
+}
+
+/// Nothing leaves a delay queue whose messages have their own expirations.
+struct DelayStandstill: Sendable {
+    /// Shorter pauses come from delays that differ a little.
+    private static let minTime: Seconds = 90
+
+    let seconds: Seconds
+    /// How long messages used to wait; nil if none was seen to leave.
+    let usualSeconds: Seconds?
+
+    init?(_ queue: QueueFacts, earlier: DelayStandstill?) {
+        let facts = queue.facts
+        guard queue.latest.ready > 1, queue.role == .delay, queue.rules.messageTTL == nil, facts.hasCounters else {
+            return nil
+        }
+        // The publishes and the length are of different moments, so their difference trembles.
+        let left = queue.history.map(\.unread)
+        let slack = queue.unreadSlack(over: facts.lag)
+        let sinceLastLeft = left.duration { $0 >= queue.latest.unread - slack }
+        seconds = min(queue.ready.notFallenFor, queue.ready.duration { $0 > 0 }, sinceLastLeft)
+        // By Little's law, the wait was the length divided by the rate.
+        let length = queue.ready.value(ago: seconds + facts.lag) ?? 0
+        let rate = queue.published.rate(over: seconds)
+        let hasFlowed = queue.latest.unread - (left.value(ago: left.span) ?? 0) > 2 * slack && rate > 0
+        usualSeconds = earlier?.usualSeconds ?? (hasFlowed ? Double(length) / rate : nil)
+
+        guard seconds >= facts.scaled(Self.minTime) else { return nil }
+        guard earlier == nil else { return }
+        // A queue that fills for the first time may have long delays throughout.
+        let isFilling = usualSeconds == nil && queue.published.unchangedFor < seconds - facts.periods.recent
+        guard !isFilling, seconds >= Habit.jobMargin * (usualSeconds ?? 0) else { return nil }
+    }
+}
+
+extension QueueFacts {
+    /// 0 if it has a consumer, and infinite if none was ever seen.
+    var withoutConsumersFor: Seconds {
+        guard !hasConsumers else { return 0 }
+        return record.consumedAt.map { history.end - $0 } ?? .infinity
+    }
+
+    /// Whether it dead-letters and has no TTL, as a delay queue for messages with their own expiration does.
+    var mayBeDelayQueue: Bool { !wasConsumed && rules.deadLetterExchange != nil && rules.messageTTL == nil }
+}

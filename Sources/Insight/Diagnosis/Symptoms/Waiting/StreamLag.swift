@@ -1,0 +1,73 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// A reader of a stream falls behind, or retention has removed messages that it has not read. It then skips them without an
+/// error. Only readers that use the stream protocol report their offsets.
+struct StreamLag: Rule {
+    static let kind = Problem.Kind.streamLag
+    static let layer = Layer.symptom(.waiting)
+    static let needs = [Source.streamReaders]
+
+    /// A reader is always about one chunk behind.
+    private static let minLag = 100
+    /// The count of a stream is up to this much older than the lag.
+    private static let countAge: Seconds = 15
+
+    let client: Client?
+    let lag: Int
+    let growthPerSecond: Double
+    /// The messages that the stream still has.
+    let retained: Int?
+
+    static func find(in facts: Facts) -> [Finding] {
+        facts.observed.streamReaders.values.sorted { $0.lag.last ?? 0 > $1.lag.last ?? 0 }.compactMap {
+            reader, lags, offsets in
+            let subject = BrokerObject.queue(reader.queue)
+            let cause = Self(
+                client: facts.client(of: reader.connection, in: reader.queue.vhost), lag: lags.last ?? 0,
+                growthPerSecond: lags.rate(over: facts.patience),
+                retained: facts.observed.queues[reader.queue]?.latest?.total)
+            // One that is ten minutes behind has been falling behind for longer than it was watched.
+            let windows = [min(lags.span, facts.periods.recent), facts.patience, facts.periods.trend].filter {
+                $0 >= facts.lag
+            }
+            // The statistics may repeat a sample, so a few of them prove a growth only if the reader stands still.
+            let stillFor = reader.offset == nil ? 0 : offsets.unchangedFor
+            let isGrowing = windows.contains { window in
+                guard let growth = stillFor >= window ? lags.change(over: window) : lags.growth(over: window),
+                    growth > 0
+                else { return false }
+                return window >= facts.periods.trend
+                    || Double(cause.lag) * window > Double(growth) * facts.periods.trend
+            }
+            let lasts = facts.isOpen(kind, subject) && lags.change(over: facts.patience) >= 0
+            let isOvertaken = cause.isOvertaken && lags.span >= facts.lag
+            guard cause.lag >= minLag, isGrowing || lasts || isOvertaken else { return nil }
+            return cause.finding(
+                cause.isOvertaken ? .critical : .warning, subject, lasted: lags.notFallenFor, chart: (.lag, lags))
+        }
+    }
+
+    private var isOvertaken: Bool {
+        retained.map { $0 > 0 && Double(lag) > Double($0) + Self.countAge * max(0, growthPerSecond) } == true
+    }
+
+    var summary: String {
+        let reader = client?.name ?? "a reader"
+        return isOvertaken
+            ? "retention has overtaken \(reader): it will skip \((lag - (retained ?? 0)).counting("message"))"
+            : "\(reader) is \(lag.counting("message")) behind, and the lag grows by \(growthPerSecond.perSecond)"
+    }
+
+    var size: Double { Double(lag) }
+    var clients: [Client] { client.map { [$0] } ?? [] }
+    var evidence: [String] {
+        ["Its offset lag is \(lag.grouped)." + (retained.map { " The stream keeps \($0.counting("message"))." } ?? "")]
+    }
+    var outlook: String? {
+        isOvertaken ? nil : "Once retention removes messages that it has not read, it skips them without an error."
+    }
+    var remedies: [Remedy] {
+        [Remedy("Make the reader faster, or keep messages longer with max-age and max-length-bytes.")]
+    }
+}

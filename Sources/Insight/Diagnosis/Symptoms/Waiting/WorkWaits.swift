@@ -1,0 +1,88 @@
+import WarrenBasics
+import WarrenManagementModel
+
+/// The messages of a queue wait, and are not being finished. It has at least one of these signs.
+struct WorkWaits: Rule {
+    static let kind = Problem.Kind.workWaits
+    static let layer = Layer.symptom(.waiting)
+
+    let standstill: Standstill?
+    /// The consumers that finish nothing, the longest stall first.
+    let holders: [Holder]
+    let backlog: BacklogGrowth?
+    let unacked: UnackedSurplus?
+    let hoard: Hoard?
+    let delayed: DelayStandstill?
+    /// For how long dead letters have not left the queue.
+    let keptBackFor: Seconds?
+
+    let ready: Int
+    let total: Int
+    let consumers: Int
+    let forecast: Forecast?
+
+    static func find(in facts: Facts) -> [Finding] {
+        facts.queues.compactMap { queue in
+            queue.waiting.map {
+                $0.finding($0.isAlarm ? .warning : .info, queue.object, lasted: $0.lasted, chart: (.ready, queue.ready))
+            }
+        }
+    }
+
+    /// Nil if the queue shows no sign.
+    init?(_ queue: QueueFacts) {
+        guard queue.latest.total > 0, queue.isServing else { return nil }
+        let earlier = queue.facts.symptoms[Self.self, of: queue.object]
+        standstill = Standstill(queue, earlier: earlier?.standstill)
+        holders = Holder.all(of: queue, earlier: earlier?.holders ?? [])
+        backlog = BacklogGrowth(queue, wasGrowing: earlier?.backlog != nil)
+        unacked = UnackedSurplus(queue, wasGrowing: earlier?.unacked != nil)
+        hoard = Hoard(queue, wasHoarding: earlier?.hoard != nil)
+        delayed = DelayStandstill(queue, earlier: earlier?.delayed)
+        keptBackFor = Self.keptBackTime(of: queue)
+        ready = queue.latest.ready
+        total = queue.latest.total
+        consumers = queue.record.consumerCount ?? 0
+        forecast = queue.forecast
+        if signs.isEmpty { return nil }
+    }
+
+    /// While all is well, a few dead letters are always on their way, so their number must also have stopped falling.
+    private static func keptBackTime(of queue: QueueFacts) -> Seconds? {
+        guard queue.record.info?.messagesDeadLettered ?? 0 > 0 else { return nil }
+        let kept = queue.history.map(\.keptBack)
+        let lasted = min(kept.notFallenFor, kept.duration { $0 > 0 })
+        return lasted >= queue.facts.periods.recent ? lasted : nil
+    }
+
+    /// For how long each sign has lasted, and what it shows.
+    private var signs: [(seconds: Seconds, words: (_ age: String) -> String)] {
+        let all: [(Seconds?, (String) -> String)] = [
+            (standstill?.seconds, { "no message has been finished for \($0)" }),
+            (holders.first?.seconds, { "a consumer has finished none of its messages for \($0)" }),
+            (backlog?.seconds, { "it has had a backlog for \($0), which keeps growing" }),
+            (unacked?.seconds, { "consumers have held messages for \($0), and hold more and more" }),
+            (hoard?.seconds, { "one consumer has held most of the messages for \($0)" }),
+            (delayed?.seconds, { "no delayed message has left for \($0)" }),
+            (keptBackFor, { "no dead letter has left for \($0)" }),
+        ]
+        return all.compactMap { seconds, words in seconds.map { ($0, words) } }
+    }
+
+    private var observations: [String] { signs.map { $0.words($0.seconds.asAge) } }
+    private var lasted: Seconds { signs.map(\.seconds).max() ?? 0 }
+    private var isAlarm: Bool { standstill?.isAlarm != false || signs.count > 1 }
+
+    var summary: String { "\(observations.first ?? "work waits"): \(ready.grouped) ready" }
+
+    var evidence: [String] {
+        ["It has \(total.counting("message")) and \(consumers.counting("consumer"))."]
+            + observations.map { $0.capitalizedFirst + "." }
+    }
+
+    var outlook: String? { forecast?.sentence }
+
+    var remedies: [Remedy] {
+        [Remedy("Check the logs of its consumers and of the broker, for example for a timeout or a closed channel.")]
+    }
+}

@@ -1,0 +1,70 @@
+/// The certificate of a listener, as `/api/health/checks/certificate-expiration` reports it. The broker reads the file, which
+/// is not always the certificate that clients get.
+package struct ExpiringCertificate: Hashable, Sendable, Codable {
+    package var node: String
+    package var port: Int?
+    package var file: String
+    /// Seconds since 1970; nil if the broker gives no date.
+    package var expiresAt: Double?
+
+    package init(node: String, port: Int?, file: String, expiresAt: Double?) {
+        self.node = node
+        self.port = port
+        self.file = file
+        self.expiresAt = expiresAt
+    }
+}
+
+/// How many logins over one protocol a node has refused since it started: an item of `/api/auth/attempts/NODE`.
+package struct RefusedLogins: Hashable, Sendable, Codable {
+    package var node: String
+    /// "amqp091", "amqp10", "mqtt", "http" …
+    package var `protocol`: String
+    package var count: Int
+
+    package init(node: String, protocol: String, count: Int) {
+        self.node = node
+        self.protocol = `protocol`
+        self.count = count
+    }
+}
+
+/// The file in which a node keeps all recent traffic of its quorum queues. It is emptied only when it is full.
+package struct WriteAheadLog: Hashable, Sendable, Codable {
+    /// Bytes.
+    package var size: Int
+    /// The size at which it is full, in bytes; nil if the broker does not say.
+    package var maxSize: Int?
+
+    package init(size: Int, maxSize: Int?) {
+        self.size = size
+        self.maxSize = maxSize
+    }
+}
+
+/// What a node's memory is used for: `/api/nodes/NAME?memory=true&binary=true`. To answer, the node inspects all its processes.
+package struct MemoryBreakdown: Hashable, Sendable, Decodable {
+    /// Bytes by RabbitMQ's categories, such as "quorum_queue_procs" and "binary".
+    package var categories: [String: Int]
+    /// The bytes of the category "binary", which are mostly message bodies, by the category that refers to them.
+    package var binaries: [String: Int]
+
+    package init(categories: [String: Int], binaries: [String: Int]) {
+        self.categories = categories
+        self.binaries = binaries
+    }
+
+    private enum CodingKeys: CodingKey { case memory, binary }
+
+    /// - Throws: Unless the JSON is an object. A broker that has no breakdown gives an empty one.
+    package init(from decoder: any Decoder) throws {
+        let container = try decoder.container(keyedBy: CodingKeys.self)
+        categories = container.table(.memory).compactMapValues(\.size)
+        binaries = container.table(.binary).compactMapValues(\.size)
+    }
+}
+
+extension JSONValue {
+    /// A number of bytes in a range in which no sum overflows.
+    fileprivate var size: Int? { integerValue.flatMap { (0...QueueCounts.maxCount).contains($0) ? $0 : nil } }
+}

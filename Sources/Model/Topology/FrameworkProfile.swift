@@ -1,0 +1,149 @@
+/// How a messaging framework uses a broker: what it calls its objects, how it delays and retries, and where a failed message
+/// has its task, its error and its origin.
+///
+/// A profile tells the diagnosis what counts as progress and which drops are intended. It never exempts a queue as a whole.
+///
+/// ```swift
+/// FrameworkProfile.recognizing("default.XQ", as: .errorQueue)?.name  // "Dramatiq"
+/// ```
+package struct FrameworkProfile: Sendable {
+    /// What an object is for. Its name is often the only sign of that.
+    package enum Purpose: Sendable {
+        /// A queue in which failed messages wait for a person.
+        case errorQueue
+        /// A queue in which messages wait until they expire, and are then dead-lettered to where they are needed.
+        case delayQueue
+        /// A delay queue that only gets messages which have failed.
+        case retryQueue
+        /// A queue whose consumers hold scheduled tasks until these are due. Only its ready messages are waiting.
+        case schedulingQueue
+        /// A client library whose consumers do that on any queue.
+        case schedulingClient
+        /// An exchange whose messages are for a monitor that need not run, so they may be unroutable.
+        case optionalEvents
+        /// An exchange that gets a copy of each failed message before the original is rejected.
+        case retryExchange
+        /// An exchange that shows that the framework's result queues may be in its virtual host.
+        case resultsMarker
+    }
+
+    /// A part of a name, in lower case.
+    enum NamePart: Sendable {
+        case word(String), prefix(String), suffix(String), whole(String)
+    }
+
+    /// A place in a message.
+    package enum Field: Sendable {
+        case header(String)
+        /// The keys that lead to a string in a JSON body.
+        case json([String])
+    }
+
+    /// How a failed message names its origin.
+    package enum Origin: Sendable {
+        case queue(Field)
+        /// As `rabbitmq://host/vhost/name`.
+        case address(Field)
+        case route(exchange: Field, key: Field)
+    }
+
+    package let name: String
+    var names: [Purpose: [NamePart]] = [:]
+    /// The ending that turns the name of a queue into that of its scheduling queue, which also holds its retries.
+    var schedulingSuffix: String?
+
+    /// The first bytes of every body of the framework. Only such a body is searched for a ``Field/json(_:)``.
+    package var bodyPrefix: String?
+    package var task: Field?
+    package var error: Field?
+    /// Whether the error is a Python traceback, whose last line has the exception.
+    package var isTraceback = false
+    package var origin: Origin?
+
+    /// Every profile. The last one has the names that many applications choose.
+    package static let all = [
+        // Celery, "Message Protocol" and "Configuration and defaults". A worker holds a task with an ETA until it is due.
+        FrameworkProfile(
+            name: "Celery",
+            names: [
+                .schedulingQueue: [.word("celery")], .schedulingClient: [.prefix("py-amqp")],
+                .delayQueue: [.prefix("celery_delayed_")], .resultsMarker: [.whole("celery.pidbox"), .whole("celery")],
+                .optionalEvents: [.prefix("celeryev"), .prefix("celery.pidbox"), .prefix("reply.celery.pidbox")],
+            ], task: .header("task")),
+        // Dramatiq, "Advanced Topics": the RabbitMQ broker and its messages.
+        FrameworkProfile(
+            name: "Dramatiq", names: [.schedulingQueue: [.suffix(".dq")], .errorQueue: [.suffix(".xq")]],
+            schedulingSuffix: ".DQ", bodyPrefix: #"{"queue_name""#, task: .json(["actor_name"]),
+            error: .json(["options", "traceback"]), isTraceback: true, origin: .queue(.json(["queue_name"]))),
+        // Symfony, "Messenger": the AMQP transport, retries and failures. Its workers poll.
+        FrameworkProfile(
+            name: "Symfony Messenger", names: [.retryExchange: [.whole("delays")], .delayQueue: [.prefix("delay_")]]),
+        // MassTransit, "Exceptions": error pipe; the constants are in `MessageHeaders`.
+        FrameworkProfile(
+            name: "MassTransit", names: [.errorQueue: [.suffix("_error"), .suffix("_skipped")]],
+            error: .header("MT-Fault-Message"), origin: .address(.header("MT-Fault-InputAddress"))),
+        // NServiceBus, "Message Headers": error forwarding headers; "RabbitMQ Delayed Delivery".
+        FrameworkProfile(
+            name: "NServiceBus", names: [.delayQueue: [.prefix("nsb.delay-level-"), .prefix("nsb.v2.delay-level-")]],
+            error: .header("NServiceBus.ExceptionInfo.Message"), origin: .queue(.header("NServiceBus.FailedQ"))),
+        // Rebus, `Rebus.Messages.Headers`: `SourceQueue` and `ErrorDetails`.
+        FrameworkProfile(
+            name: "Rebus", error: .header("rbs2-error-details"), origin: .queue(.header("rbs2-source-queue"))),
+        // Spring AMQP, `RepublishMessageRecoverer`.
+        FrameworkProfile(
+            name: "Spring AMQP", error: .header("x-exception-message"),
+            origin: .route(exchange: .header("x-original-exchange"), key: .header("x-original-routingKey"))),
+        // The broker's own log, trace and event exchanges.
+        FrameworkProfile(name: "RabbitMQ", names: [.optionalEvents: [.prefix("amq.rabbitmq.")]]),
+        common,
+    ]
+
+    /// These words also cover EasyNetQ, Spring Cloud Stream, Sneakers and Wolverine.
+    private static let common = FrameworkProfile(
+        name: "common names",
+        names: [
+            .errorQueue: [
+                "error", "errors", "skipped", "dlq", "dlx", "dead", "deadletter", "deadletters", "failed", "failures",
+                "parking", "parkinglot", "parked", "poison", "quarantine",
+            ].map(NamePart.word),
+            .delayQueue: ["delay", "delayed", "retry", "retries", "wait", "scheduled", "backoff"].map(NamePart.word),
+            .retryQueue: ["retry", "retries"].map(NamePart.word),
+        ])
+
+    /// The first profile that gives an object of this name a purpose. Upper and lower case are the same.
+    package static func recognizing(_ name: String, as purpose: Purpose) -> FrameworkProfile? {
+        let name = name.lowercased()
+        // Bytes are split many times faster than characters. Those beyond ASCII count as letters.
+        let letters = UInt8(ascii: "a")...UInt8(ascii: "z")
+        let words = name.utf8.split { $0 < 0x80 && !letters.contains($0) }
+        func matches(_ part: NamePart) -> Bool {
+            switch part {
+            case .word(let word): words.contains { $0.elementsEqual(word.utf8) }
+            case .prefix(let prefix): name.hasPrefix(prefix)
+            case .suffix(let suffix): name.hasSuffix(suffix)
+            case .whole(let whole): name == whole
+            }
+        }
+        return all.first { $0.names[purpose]?.contains(where: matches) == true }
+    }
+
+    /// Whether a framework has made the queue for its delays. A common word in a name does not prove that.
+    package static func ownsDelayQueue(_ name: String) -> Bool {
+        recognizing(name, as: .delayQueue).map { $0.name != common.name } == true
+    }
+
+    /// The queue for which a scheduling queue holds tasks; nil if the name is not that of such a queue.
+    package static func workQueue(ofSchedulingQueue name: String) -> String? {
+        all.compactMap(\.schedulingSuffix).first(where: name.hasSuffix).map { String(name.dropLast($0.count)) }
+    }
+
+    /// The names that the scheduling queue of a queue may have.
+    package static func schedulingQueues(of name: String) -> [String] {
+        all.compactMap(\.schedulingSuffix).map { name + $0 }
+    }
+}
+
+extension FrameworkProfile.Purpose {
+    /// Whether any profile gives an object of this name this purpose.
+    package func matches(_ name: String) -> Bool { FrameworkProfile.recognizing(name, as: self) != nil }
+}
