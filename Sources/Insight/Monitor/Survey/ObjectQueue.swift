@@ -13,7 +13,7 @@ struct ObjectQueue: Sendable {
     private static let maxBatchSize = 40
     /// What RabbitMQ needs for each queue that a list filters out.
     private static let filteringTime = Duration.microseconds(30)
-    /// A list saves nothing but round trips, and lacks the consumers. So it is not used for a broker that is nearer.
+    /// A list lacks the consumers, and on a nearer broker it saves only milliseconds (`history.py` in the benchmarks).
     private static let minBatchRoundTrip = Duration.milliseconds(20)
 
     /// The queries that the scheduler has.
