@@ -8,6 +8,7 @@ import io
 import json
 import pathlib
 import shlex
+import signal
 import sys
 import tempfile
 import urllib.parse
@@ -45,6 +46,8 @@ class Admin:
             status = end.code
         finally:
             sys.argv, sys.stdin = before
+            # The program resets SIGPIPE, so a later test would end this process by writing to a closed socket.
+            signal.signal(signal.SIGPIPE, signal.SIG_IGN)
         return status, text.getvalue()
 
     def run(self, *commands, hide=None, **options):
