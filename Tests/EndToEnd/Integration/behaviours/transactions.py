@@ -79,6 +79,7 @@ def acks_commit(bench):
     channel.basic_ack(tags[1])
     channel.tx_commit()
     channel.close()
+    wait_for_ready(other, name, 1)
     return drain(other, name)
 
 
@@ -92,6 +93,7 @@ def acks_roll_back(bench):
     channel.basic_ack(tags[0])
     channel.tx_commit()
     channel.close()
+    wait_for_ready(other, name, 1)
     return drain(other, name)
 
 
@@ -134,6 +136,7 @@ def rejects(bench):
     before = get(other, name)
     channel.tx_commit()
     channel.close()
+    wait_for_ready(other, name, 2)
     return [before, drain(other, name)]
 
 
