@@ -136,6 +136,13 @@ extension Timeline<Int> {
         return change(over: window)
     }
 
+    /// Its whole growth, if it has changed at least three times and each change was a good part of that growth.
+    var growthAtEachChange: Int? {
+        let steps = zip(rows, rows.dropFirst()).map { $1.value - $0.value }
+        let growth = steps.reduce(0, +)
+        return steps.count >= 3 && steps.allSatisfy { $0 > 0 && $0 * Self.growthParts > growth } ? growth : nil
+    }
+
     /// For how long it has been rising without a pause longer than `gap`.
     func risingFor(gap: Seconds) -> Seconds {
         end - (rows.dropLast().last { $0.until - $0.time > gap }?.until ?? start)

@@ -71,7 +71,9 @@ extension Facts {
     func leakRate(of counts: Timeline<Int>) -> Double? {
         let short = counts.span >= lag && counts.span < patience ? [counts.span] : []
         return (short + periods.all.dropFirst()).lazy.compactMap { window in
-            guard let growth = counts.growth(over: window), growth >= Self.minLeaked, counts.unchangedFor < window / 3,
+            // In a short check, one late reading leaves a third of the window without a change.
+            let steady = counts.growth(over: window) ?? (window < self.patience ? counts.growthAtEachChange : nil)
+            guard let growth = steady, growth >= Self.minLeaked, counts.unchangedFor < window / 3,
                 window >= self.periods.trend || Double(counts.last ?? 0) * window >= Double(growth) * self.periods.trend
             else { return nil }
             return counts.rate(over: window)
