@@ -176,7 +176,7 @@ struct ByteUse: Sendable {
         }
     }
 
-    /// Gains time, whatever the cause.
+    /// Changing the limit gains time in every case.
     static func raising(_ resource: Resource, _ facts: Facts) -> Remedy {
         let command = resource == .memory ? "set_vm_memory_high_watermark" : "set_disk_free_limit"
         let how = facts.observed.broker?.isRabbitMQ == true ? " with rabbitmqctl \(command)" : ""

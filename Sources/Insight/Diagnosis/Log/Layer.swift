@@ -8,7 +8,7 @@ enum Layer: Hashable, Sendable {
     case cause
 }
 
-/// The ways in which trouble shows, whatever its reason. Each has a folder in `Symptoms`, with a rule for each kind of object
+/// The ways in which trouble shows, regardless of cause. Each has a folder in `Symptoms`, with a rule for each kind of object
 /// that can show it.
 enum Symptom: CaseIterable, Sendable {
     /// Work waits and is not being finished.
@@ -25,7 +25,7 @@ enum Symptom: CaseIterable, Sendable {
     case stopped
 }
 
-/// The general symptoms that the last evaluations have found, whichever cause was reported for them. A symptom belongs to its
+/// The general symptoms that the last evaluations have found, including those that a cause explains. A symptom belongs to its
 /// queue, so it lasts while its causes and its clients change.
 struct SymptomMemory: Sendable {
     private var seen: [Problem.Key: (evidence: any Cause, at: Seconds)] = [:]

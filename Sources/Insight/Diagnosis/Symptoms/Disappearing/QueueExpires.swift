@@ -1,7 +1,7 @@
 import WarrenBasics
 import WarrenManagementModel
 
-/// A queue will be deleted before its delayed messages are due. It expires while it has no consumer, whatever it holds, and its
+/// A queue will be deleted before its delayed messages are due. It expires while it has no consumer, even with messages, and its
 /// messages are not dead-lettered (RabbitMQ, "Time-to-Live and Expiration": queue TTL).
 struct QueueExpires: Rule {
     static let kind = Problem.Kind.queueExpires
