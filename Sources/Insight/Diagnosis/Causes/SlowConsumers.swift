@@ -50,8 +50,11 @@ struct SlowConsumers: Rule {
 
     var evidence: [String] {
         let who =
-            consumers == 0
-            ? "Polling clients take" : consumers == 1 ? "Its consumer takes" : "Its \(consumers) consumers take"
+            switch consumers {
+            case 0: "Polling clients take"
+            case 1: "Its consumer takes"
+            default: "Its \(consumers) consumers take"
+            }
         let growth =
             overflowPerSecond == nil
             ? "continuously, by \(growthPerSecond.perSecond) (\(period.asAverage))" : "to the queue's limit"

@@ -5,33 +5,48 @@ struct NamePattern {
     let isRandom: Bool
 
     private static let serverNamed = "amq.gen-"
+    /// Generated parts of this many characters in all are random. A shorter number may have been chosen.
+    private static let minRandomLength = 8
+    private static let wildcard = UInt8(ascii: "*")
 
     /// Nil if no part of the name looks generated.
     init?(_ name: String) {
         if name.hasPrefix(Self.serverNamed) {
-            (text, isRandom) = (Self.serverNamed + "*", true)
+            text = Self.serverNamed + "*"
+            isRandom = true
             return
         }
-        func isDigit(_ byte: UInt8) -> Bool { (48...57).contains(byte) }
-        guard name.utf8.contains(where: isDigit) else { return nil }
-        var (pattern, word, generated): ([UInt8], [UInt8], Int) = ([], [], 0)
-        for byte in Array(name.utf8) + [0] {
-            guard !isDigit(byte), !(97...122).contains(byte | 32), byte < 128 else {
-                word.append(byte)
-                continue
-            }
-            if word.contains(where: isDigit) {
-                generated += word.count
-                // Several such words in a row, as in a UUID, are one part.
-                if pattern.dropLast().last == 42 { pattern.removeLast() } else { pattern.append(42) }
-            } else if !(word.count == 4 && pattern.dropLast().last == 42 && word.allSatisfy { $0 | 32 <= 102 }) {
-                pattern += word
-            } else {
+        guard name.utf8.contains(where: \.isDigit) else { return nil }
+        var pattern: [UInt8] = []
+        var generatedLength = 0
+        for word in name.utf8.split(omittingEmptySubsequences: false, whereSeparator: \.isSeparator) {
+            let followsWildcard = pattern.dropLast().last == Self.wildcard
+            let hasDigit = word.contains(where: \.isDigit)
+            if hasDigit { generatedLength += word.count }
+            if followsWildcard, hasDigit || Self.mayBeGroupOfUUID(word) {
+                // Several generated words in a row are one part, so the separator between them goes.
                 pattern.removeLast()
+            } else {
+                pattern += hasDigit ? [Self.wildcard] : Array(word)
             }
-            pattern.append(byte)
-            word = []
+            pattern += name.utf8[word.endIndex...].prefix(1)
         }
-        (text, isRandom) = (String(decoding: pattern.dropLast(), as: UTF8.self), generated >= 8)
+        text = String(decoding: pattern, as: UTF8.self)
+        isRandom = generatedLength >= Self.minRandomLength
+    }
+
+    /// A group of four hexadecimal digits can consist of letters alone.
+    private static func mayBeGroupOfUUID(_ word: some Collection<UInt8>) -> Bool {
+        word.count == 4 && word.allSatisfy { Character(Unicode.Scalar($0)).isHexDigit }
+    }
+}
+
+extension UInt8 {
+    fileprivate var isDigit: Bool { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(self) }
+
+    /// Whether it is a character of ASCII other than a letter or a digit.
+    fileprivate var isSeparator: Bool {
+        let character = Character(Unicode.Scalar(self))
+        return character.isASCII && !character.isLetter && !isDigit
     }
 }
