@@ -24,6 +24,7 @@ package enum PanelID: String, CaseIterable, Sendable {
         switch self {
         case .overview, .failover, .messages: nil
         case .queues: "queue"
+        case .exchanges: "exchange"
         case .policies: "policy"
         default: String(plural.dropLast())
         }

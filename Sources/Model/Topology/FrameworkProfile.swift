@@ -115,17 +115,29 @@ package struct FrameworkProfile: Sendable {
         let name = name.lowercased()
         // Bytes are split many times faster than characters. Those beyond ASCII count as letters.
         let letters = UInt8(ascii: "a")...UInt8(ascii: "z")
-        let words = name.utf8.split { $0 < 0x80 && !letters.contains($0) }
-        func matches(_ part: NamePart) -> Bool {
-            switch part {
-            case .word(let word): words.contains { $0.elementsEqual(word.utf8) }
-            case .prefix(let prefix): name.hasPrefix(prefix)
-            case .suffix(let suffix): name.hasSuffix(suffix)
-            case .whole(let whole): name == whole
-            }
+        lazy var words = name.utf8.split { $0 < 0x80 && !letters.contains($0) }.map { String(Substring($0)) }
+        for (part, profile) in namesByPurpose[purpose] ?? [] {
+            let isMatch =
+                switch part {
+                case .word(let word): words.contains(word)
+                case .prefix(let prefix): name.hasPrefix(prefix)
+                case .suffix(let suffix): name.hasSuffix(suffix)
+                case .whole(let whole): name == whole
+                }
+            if isMatch { return all[profile] }
         }
-        return all.first { $0.names[purpose]?.contains(where: matches) == true }
+        return nil
     }
+
+    /// The names of all profiles in their order, each with the index of its profile. The diagnosis looks up every queue
+    /// and every exchange for each refresh.
+    private static let namesByPurpose: [Purpose: [(part: NamePart, profile: Int)]] = {
+        var table: [Purpose: [(part: NamePart, profile: Int)]] = [:]
+        for (index, profile) in all.enumerated() {
+            for (purpose, parts) in profile.names { table[purpose, default: []] += parts.map { ($0, index) } }
+        }
+        return table
+    }()
 
     /// Whether a framework has made the queue for its delays. A common word in a name does not prove that.
     package static func ownsDelayQueue(_ name: String) -> Bool {

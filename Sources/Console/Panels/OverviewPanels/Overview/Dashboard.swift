@@ -88,8 +88,9 @@ struct Dashboard: Sendable {
         for (place, row) in queues.enumerated() where targets.contains(row.id) {
             (rates[.queue(row.id)], places[.queue(row.id)]) = (row.inRate, place)
         }
+        let direct = wiring.map(directBranches) ?? [:]
         func branches(_ exchange: ExchangeInfo) -> [Branch]? {
-            guard !exchange.name.isEmpty else { return wiring.flatMap { direct(in: exchange.vhost, $0) } }
+            guard !exchange.name.isEmpty else { return direct[exchange.vhost.exact] }
             guard let bindings = wiring?.bindings(from: exchange.id) else { return nil }
             let byTarget = Dictionary(grouping: bindings) { binding -> ObjectRef in
                 binding.destinationType == .queue ? .queue(binding.destinationID) : .exchange(binding.destinationID)
@@ -118,14 +119,14 @@ struct Dashboard: Sendable {
         }
     }
 
-    /// The queues that get messages and have no binding, so that only the default exchange can reach them.
-    private func direct(in vhost: String, _ wiring: Wiring) -> [Branch]? {
-        guard wiring.hasAllBindings else { return nil }
+    /// For each vhost, the queues that get messages and have no binding, so that only the default exchange can reach them.
+    private func directBranches(_ wiring: Wiring) -> [ExactName: [Branch]] {
+        guard wiring.hasAllBindings else { return [:] }
         let bound = Set(wiring.bindings.values.joined().filter { $0.destinationType == .queue }.map(\.destinationID))
-        let fed = queues.filter { row in
-            row.id.vhost == vhost && !bound.contains(row.id) && (Self.mean(row.points) { $0.publish } ?? 0) > 0
+        let fed = queues.filter { !bound.contains($0.id) && (Self.mean($0.points) { $0.publish } ?? 0) > 0 }
+        return Dictionary(grouping: fed, by: \.id.vhost.exact).mapValues { rows in
+            rows.map { Branch(keys: "", target: .queue($0.id), rate: $0.queue.rate(\.publish)) }
         }
-        return fed.isEmpty ? nil : fed.map { Branch(keys: "", target: .queue($0.id), rate: $0.queue.rate(\.publish)) }
     }
 
     /// Sorts by ranks, the highest first, and then by name.
