@@ -77,6 +77,13 @@ extension RemoteEndpoint: Surveying {
         }
     }
 
+    /// `GET /api/connections/NAME`.
+    package func channelCount(ofConnection name: String) async throws(EndpointError) -> Int? {
+        struct Connection: Decodable { let channels: Int? }
+        let path = "/api/connections/\(name.percentEncoded)"
+        return (try await get(path, "connection '\(name)'", tag: "monitoring") as Connection).channels
+    }
+
     /// `GET /api/user-limits`.
     package func userLimits() async throws(EndpointError) -> [LimitInfo] {
         struct Limits: Decodable {

@@ -702,17 +702,3 @@ func remedies() throws {
         #expect(!line.remedies.contains { $0.action == .closeConnection })
     }
 }
-
-@Test("a short check finds a channel leak although one reading comes late")
-func leakWithLateReading() throws {
-    var diagnosis = Diagnosis()
-    for (time, channels) in [(0.7, 393), (5.3, 395), (10.4, 398), (15.2, 400)] {
-        let connection = try ConnectionInfo(fields: ["name": "pricing", "vhost": "/", "channels": .integer(channels)])
-        for reading in try Scene(time: Int(time)).allReadings() + [.connections([connection])] {
-            if case .connections(let list) = reading, list.isEmpty { continue }
-            diagnosis.record(reading, at: time)
-        }
-        diagnosis.evaluate(at: time)
-    }
-    #expect(Verdict(diagnosis.log).alarms.map(\.problem.kind) == [.channelLeak])
-}

@@ -271,7 +271,7 @@ extension Facts {
         }
         return Dictionary(
             uniqueKeysWithValues: received.map { vhost, bytes in
-                let published = (channelsByVhost[vhost] ?? []).reduce(0) {
+                let published = channels(in: vhost.wrappedValue).reduce(0) {
                     $0 + Double($1.history.last?.published ?? 0)
                 }
                 return (vhost, bytes / max(published, streamed[vhost] ?? 0, 1))

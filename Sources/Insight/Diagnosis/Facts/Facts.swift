@@ -141,6 +141,8 @@ final class Facts {
 
     lazy var suspects = Request.suspects(self)
 
+    lazy var silences = Silence.all(self)
+
     /// The exchanges of each virtual host that show which framework uses it.
     lazy var frameworkExchanges: [ExactName: [Observations.Tracked<ExchangeInfo>]] = Dictionary(
         grouping: observed.exchanges.values.filter {
@@ -151,9 +153,19 @@ final class Facts {
 
     lazy var clientQuestions = Request.aboutClients(self)
 
-    /// The channels of each virtual host, by name.
-    lazy var channelsByVhost = Dictionary(
-        grouping: observed.channels.values.sorted { $0.info.name < $1.info.name }, by: \.info.vhost?.exact)
+    /// The channels of a virtual host, by name.
+    func channels(in vhost: String) -> [Observations.Tracked<ChannelInfo>] {
+        (channelNamesByVhost[vhost.exact] ?? []).sorted().compactMap { observed.channels[$0] }
+    }
+
+    private lazy var channelNamesByVhost = Dictionary(grouping: observed.channels.keys) {
+        observed.channels[$0]?.info.vhost?.exact
+    }
+
+    /// For the name of each connection, how many of its channels have a consumer.
+    lazy var consumingChannels: [String?: Int] = observed.channels.values.reduce(into: [:]) { counts, channel in
+        if channel.info.consumerCount ?? 0 > 0 { counts[channel.info.connectionName, default: 0] += 1 }
+    }
 
     /// The virtual hosts whose unroutable messages may be direct replies. Before 4.2, RabbitMQ counts every reply to
     /// `amq.rabbitmq.reply-to` as dropped (findings/direct-replies-count-as-dropped.sh). A client that replies also consumes.

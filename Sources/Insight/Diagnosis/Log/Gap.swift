@@ -145,9 +145,7 @@ package enum Gap: Hashable, Sendable, Codable {
         if observed.broker?.seesAllClients == false { gaps.append(.otherUsersClients) }
         let unread = facts.suspects.filter { $0.isFirst && $0.isUrgent }
         if !unread.isEmpty { gaps.append(.suspectsUnread(Queues(unread.map(\.id)))) }
-        if facts.clientQuestions.contains(where: \.isUrgent) || Unroutable.awaitsExchanges(facts) {
-            gaps.append(.clientsUnread)
-        }
+        if facts.clientQuestions.contains(where: \.isUrgent) { gaps.append(.clientsUnread) }
         let young = facts.queues.filter(\.isObservedTooBriefly).map(\.id)
         if !young.isEmpty { gaps.append(.observedBriefly(Queues(young), ids: young)) }
         let mayDrop = facts.queues.filter { $0.rules.messageTTL != nil || $0.reachedLimit != nil }

@@ -14,12 +14,18 @@ struct Observations: Sendable {
     struct Connection: Sendable {
         var info: ConnectionInfo
         var channels = Timeline<Int>()
+        /// When its channels were last counted by a request of its own, and whether the broker has refused that.
+        var countedAt: Seconds?
+        var isCountRefused = false
         /// The bytes that were sent to a client whose messages are not counted.
         var sent = Timeline<Int>()
         /// Its links by their ids, and when they were last asked for.
         var links: [[Int]: Timeline<Link>] = [:]
         var askedAt: Seconds?
     }
+
+    /// A list may be this much older than an answer about a single object that has arrived before it.
+    private static let maxListAge: Seconds = 10
 
     private(set) var broker: BrokerTraits?
     private(set) var contactFailure: String?
@@ -153,6 +159,9 @@ struct Observations: Sendable {
             vhosts[name.exact]?.history.prepend(past, at: now) { $0.setLevels(ready: 0, unacked: 0, total: 0) }
             vhosts[name.exact]?.hasPast = true
         case .userConnections(let user, let list): turnover[user.exact, default: Turnover()].record(list, at: now)
+        case .channelCount(let name, let count):
+            connections[name]?.channels.append(Optional(count).asCount, at: now)
+            connections[name]?.countedAt = now
         case .links(let name, let links):
             guard var connection = connections[name] else { return }
             Self.replace(&connection.links, by: links, key: \.id, new: { _ in Timeline() }) { $0.append($1, at: now) }
@@ -168,6 +177,8 @@ struct Observations: Sendable {
                 resources[name]?.writeAheadLog = nil
                 resources[name]?.logAskedAt = now
             case .userConnections(let user): turnover[user.exact, default: Turnover()].record([], at: now)
+            case .channelCount(let name): connections[name]?.isCountRefused = true
+            case .list(let source): failures[source] = "the broker has not sent the list again"
             case .links(let name): connections[name]?.askedAt = now
             }
         }
@@ -301,7 +312,8 @@ struct Observations: Sendable {
     private mutating func record(_ list: [ConnectionInfo], at now: Seconds) {
         Self.replace(&connections, by: list, key: \.name, new: { Connection(info: $0) }) { connection, info in
             connection.info = info
-            if info.channels != nil { connection.channels.append(info.channels.asCount, at: now) }
+            let hasNewerCount = now - (connection.countedAt ?? -.infinity) < Self.maxListAge
+            if info.channels != nil, !hasNewerCount { connection.channels.append(info.channels.asCount, at: now) }
             if info.isMQTT { connection.sent.append((info.sent?.value).asCount, at: now) }
         }
         // A connection is missing from the list during its first seconds.

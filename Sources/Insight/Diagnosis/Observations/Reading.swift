@@ -46,6 +46,7 @@ package enum Reading: Sendable, Codable {
     case nodePast(String, KeptCounters)
     case writeAheadLog(node: String, WriteAheadLog)
     case userConnections(String, [ConnectionInfo])
+    case channelCount(connection: String, Int)
     case links(connection: String, [Link])
     /// The broker refused a request, or its object is gone.
     case unanswered(Request)
@@ -74,8 +75,7 @@ package enum Reading: Sendable, Codable {
         case .logins: .logins
         case .certificates: .certificates
         case .broker, .contact, .alarms, .failed, .queue, .channelPast, .vhostPast, .nodePast, .writeAheadLog,
-            .userConnections, .links,
-            .unanswered, .backlogs, .overdue, .detailFailed:
+            .userConnections, .channelCount, .links, .unanswered, .backlogs, .overdue, .detailFailed:
             nil
         }
     }

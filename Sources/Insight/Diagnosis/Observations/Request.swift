@@ -1,6 +1,6 @@
 package import WarrenManagementModel
 
-/// A question about one object, whose answer the lists do not have.
+/// A question that the regular readings of the lists do not answer.
 package enum Request: Hashable, Sendable, Codable {
     /// The queue with its consumers and its past.
     case queue(QueueID)
@@ -9,8 +9,12 @@ package enum Request: Hashable, Sendable, Codable {
     case nodePast(String)
     case writeAheadLog(node: String)
     case userConnections(String)
+    /// How many channels a connection has now.
+    case channelCount(connection: String)
     /// The links of an AMQP 1.0 connection.
     case links(connection: String)
+    /// A list before its turn, because a rule cannot decide without another reading.
+    case list(Source)
 
     /// A queue that is worth reading by itself.
     struct Suspect {
@@ -47,8 +51,8 @@ package enum Request: Hashable, Sendable, Codable {
     /// Whether it is asked again and again, to follow a client over time.
     package var isRepeated: Bool {
         switch self {
-        case .queue, .channelPast, .vhostPast, .nodePast: false
-        case .userConnections, .links, .writeAheadLog: true
+        case .queue, .channelPast, .vhostPast, .nodePast, .list: false
+        case .userConnections, .channelCount, .links, .writeAheadLog: true
         }
     }
 
@@ -75,9 +79,9 @@ package enum Request: Hashable, Sendable, Codable {
     }
 
     static func aboutClients(_ facts: Facts) -> [ClientQuestion] {
-        guard facts.observed.broker?.isRabbitMQ == true else { return [] }
-        return (channels(facts) + vhosts(facts)).map { ClientQuestion(request: $0) } + nodes(facts) + links(facts)
-            + users(facts)
+        guard facts.observed.broker?.isRabbitMQ == true else { return lists(facts) }
+        let pasts = (channels(facts) + vhosts(facts)).map { ClientQuestion(request: $0) }
+        return pasts + lists(facts) + nodes(facts) + links(facts) + channelCounts(facts) + users(facts)
     }
 
     static func suspects(_ facts: Facts) -> [Suspect] {
@@ -144,16 +148,39 @@ package enum Request: Hashable, Sendable, Codable {
         }.min { $0.id < $1.id }.map { [$0] } ?? []
     }
 
-    /// The channels that hold messages and have stood still since they were first listed.
+    /// The past of a channel is read once, if a rule would otherwise have to watch it for a long time.
     private static func channels(_ facts: Facts) -> [Request] {
-        facts.observed.channels.values.filter { channel in
+        let inDoubt = stalledChannels(facts) + Hoard.channelsInDoubt(facts) + facts.silences.flatMap(\.channelsInDoubt)
+        return Set(inDoubt).filter { name in
+            guard let channel = facts.observed.channels[name] else { return false }
+            return !channel.hasPast && channel.history.span < facts.periods.long
+        }.sorted().map(Request.channelPast)
+    }
+
+    /// The channels that hold messages and have stood still since they were first listed.
+    private static func stalledChannels(_ facts: Facts) -> [String] {
+        facts.observed.channels.compactMap { name, channel in
             let history = channel.history
+            guard !channel.hasPast, history.span < facts.periods.long else { return nil }
             let looksStalled =
                 history.span == 0
                 ? history.last?.unacked ?? 0 > 0 && channel.info.messageStats?.ack?.rate ?? 0 == 0
                 : history.stalledFor >= max(history.span, facts.lag / 3)
-            return !channel.hasPast && history.span < facts.periods.long && looksStalled
-        }.map(\.info.name).sorted().map(Request.channelPast)
+            return looksStalled ? name : nil
+        }
+    }
+
+    /// The broker keeps no samples of a connection's channels, and the list of connections may be too costly to read often.
+    private static func channelCounts(_ facts: Facts) -> [ClientQuestion] {
+        ChannelLeak.connectionsInDoubt(facts).map {
+            ClientQuestion(request: .channelCount(connection: $0.info.name), dueAt: $0.channels.end + lookSpacing)
+        }
+    }
+
+    /// The regular reading usually comes first, but on a busy broker it may be minutes away.
+    private static func lists(_ facts: Facts) -> [ClientQuestion] {
+        guard Unroutable.awaitsExchanges(facts), let readAt = facts.observed.readAt[.exchanges] else { return [] }
+        return [ClientQuestion(request: .list(.exchanges), dueAt: readAt + facts.lag)]
     }
 
     private static func vhosts(_ facts: Facts) -> [Request] {

@@ -22,6 +22,8 @@ struct Timeline<Value: Equatable & Sendable>: Sendable {
     var start: Seconds { rows.first?.time ?? 0 }
     var end: Seconds { rows.last?.until ?? 0 }
     var span: Seconds { end - start }
+    /// When the last value was first seen.
+    var changedAt: Seconds { rows.last?.time ?? 0 }
 
     mutating func append(_ value: Value, at now: Seconds) {
         guard now >= end || rows.isEmpty else { return }
@@ -92,6 +94,8 @@ struct Timeline<Value: Equatable & Sendable>: Sendable {
 extension Timeline<Int> {
     /// A level grows throughout a period if each third of it has more than one part in so many of the growth.
     private static let growthParts = 10
+    /// Fewer changes than this may be a single burst.
+    static let minChangesForTrend = 3
     /// Events come at irregular times. A pause of up to so many of their average distances does not end a series.
     private static let maxEventsMissed = 4.0
 
@@ -136,11 +140,12 @@ extension Timeline<Int> {
         return change(over: window)
     }
 
-    /// Its whole growth, if it has changed at least three times and each change was a good part of that growth.
+    /// Its whole growth, if it has changed several times and each change was a good part of that growth.
     var growthAtEachChange: Int? {
         let steps = zip(rows, rows.dropFirst()).map { $1.value - $0.value }
         let growth = steps.reduce(0, +)
-        return steps.count >= 3 && steps.allSatisfy { $0 > 0 && $0 * Self.growthParts > growth } ? growth : nil
+        guard steps.count >= Self.minChangesForTrend else { return nil }
+        return steps.allSatisfy { $0 > 0 && $0 * Self.growthParts > growth } ? growth : nil
     }
 
     /// For how long it has been rising without a pause longer than `gap`.

@@ -71,11 +71,24 @@ extension Source {
 
 extension Request {
     func read(at endpoint: any Inspecting) async throws(EndpointError) -> Reading {
-        guard try await endpoint.capabilities().product == .rabbitMQ, let rabbitMQ = endpoint as? any Surveying else {
-            guard case .queue(let id) = self else { return .unanswered(self) }
-            return .queue(try await endpoint.queue(vhost: id.vhost, name: id.name), past: nil)
+        if try await endpoint.capabilities().product == .rabbitMQ, let rabbitMQ = endpoint as? any Surveying,
+            let reading = try await read(atRabbitMQ: rabbitMQ, endpoint)
+        {
+            return reading
         }
         switch self {
+        case .queue(let id): return .queue(try await endpoint.queue(vhost: id.vhost, name: id.name), past: nil)
+        case .list(let source): return try await source.read(at: endpoint) ?? source.empty
+        default: return .unanswered(self)
+        }
+    }
+
+    /// Nil if RabbitMQ has nothing to add to what every broker answers.
+    private func read(atRabbitMQ rabbitMQ: any Surveying, _ endpoint: any Inspecting) async throws(EndpointError)
+        -> Reading?
+    {
+        switch self {
+        case .list: return nil
         case .queue(let id):
             let (queue, past) = try await rabbitMQ.queueWithPast(id)
             return .queue(queue, past: past)
@@ -84,8 +97,9 @@ extension Request {
         case .nodePast(let name): return .nodePast(name, try await rabbitMQ.past(ofNode: name))
         case .writeAheadLog(let name):
             return await rabbitMQ.writeAheadLog(ofNode: name).map { .writeAheadLog(node: name, $0) }
-                ?? .unanswered(self)
         case .userConnections(let user): return .userConnections(user, try await rabbitMQ.connections(ofUser: user))
+        case .channelCount(let name):
+            return try await rabbitMQ.channelCount(ofConnection: name).map { .channelCount(connection: name, $0) }
         case .links(let name): return .links(connection: name, Link.all(in: try await endpoint.sessions(of: name)))
         }
     }

@@ -168,7 +168,8 @@ struct Survey: Sendable {
         options.observer?(.record(reading, at: now / .seconds(1)))
         diagnosis.record(reading, at: now / .seconds(1))
         switch reading {
-        case .overview, .resources, .logins, .userConnections, .links: if isEarly(at: now) { hasNews = true }
+        case .overview, .resources, .logins, .userConnections, .channelCount, .links:
+            if isEarly(at: now) { hasNews = true }
         default: hasNews = true
         }
     }

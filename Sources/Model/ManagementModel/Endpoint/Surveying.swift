@@ -33,6 +33,10 @@ package protocol Surveying: Sendable {
     /// this has those that were opened in the last seconds.
     func connections(ofUser name: String) async throws(EndpointError) -> [ConnectionInfo]
 
+    /// How many channels a connection has; nil if the broker does not say.
+    /// - Throws: ``EndpointError/notFound(_:)`` if it is closed.
+    func channelCount(ofConnection name: String) async throws(EndpointError) -> Int?
+
     /// The nodes that have an alarm, each with only that. The tag `management` is enough, which may not list the nodes.
     func alarmedNodes() async throws(EndpointError) -> [NodeInfo]
 

@@ -68,8 +68,7 @@ struct Unroutable: Rule {
         }
         guard intended == 0 || showsInVhost || showsInExchange == true else { return [] }
 
-        let channels =
-            facts.channelsByVhost[name.exact]?.filter { $0.history.map(\.unroutable).change(over: window) > 0 } ?? []
+        let channels = facts.channels(in: name).filter { $0.history.map(\.unroutable).change(over: window) > 0 }
         func finding(_ exchange: ExchangeInfo?, perSecond: Double, namesClients: Bool) -> Finding {
             let bindings = exchange.flatMap { facts.routing?.exchanges[$0.id]?.bindings }
             let cause = Self(

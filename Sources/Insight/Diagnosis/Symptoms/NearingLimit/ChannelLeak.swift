@@ -10,6 +10,8 @@ struct ChannelLeak: Rule {
 
     /// Pools of channels are usually smaller than this.
     private static let minChannels = 50
+    /// At most so many connections are followed one by one.
+    private static let maxConnectionsInDoubt = 5
 
     let client: Client
     let channels: Int
@@ -25,11 +27,7 @@ struct ChannelLeak: Rule {
             guard let rate = facts.leakRate(of: counts) ?? (lasts ? counts.rate(over: facts.periods.trend) : nil) else {
                 return nil
             }
-            // A service that starts a consumer for each of many tenants is no leak.
-            let busy = facts.channelsByVhost[client.vhost.exact]?.count {
-                $0.info.connectionName == client.connection && $0.info.consumerCount ?? 0 > 0
-            }
-            guard busy ?? 0 < count / 2 else { return nil }
+            guard !usesItsChannels(connection, facts) else { return nil }
             return Self(
                 client: client, channels: count, perSecond: rate,
                 limit: connection.info.channelMax.flatMap { $0 > 0 ? $0 : nil }
@@ -38,6 +36,26 @@ struct ChannelLeak: Rule {
                 .warning, client.object, with: client.user.map { facts.limitedUser($0) } ?? [],
                 lasted: counts.notFallenFor, chart: (.channels, counts))
         }
+    }
+
+    /// The connections with the most channels, until it is clear whether their number keeps rising.
+    static func connectionsInDoubt(_ facts: Facts) -> [Observations.Connection] {
+        guard facts.watched < facts.patience else { return [] }
+        let large = facts.observed.connections.values.filter {
+            $0.channels.last ?? 0 >= minChannels && !usesItsChannels($0, facts)
+        }
+        let largest = large.sorted { ($0.channels.last ?? 0, $0.info.name) > ($1.channels.last ?? 0, $1.info.name) }
+        return largest.prefix(maxConnectionsInDoubt).filter { connection in
+            let counts = connection.channels
+            let hasStopped = counts.unchangedFor >= facts.lag || counts.notFallenFor < counts.span
+            let hasShownTrend = counts.rows.count > Timeline<Int>.minChangesForTrend && counts.span >= facts.lag
+            return !hasStopped && !hasShownTrend && !connection.isCountRefused
+        }
+    }
+
+    /// A service that starts a consumer for each of many tenants is no leak.
+    private static func usesItsChannels(_ connection: Observations.Connection, _ facts: Facts) -> Bool {
+        facts.consumingChannels[connection.info.name] ?? 0 >= (connection.channels.last ?? 0) / 2
     }
 
     var clients: [Client] { [client] }

@@ -61,10 +61,9 @@ struct QueueFull: Rule {
         }
         guard refuses else { return fate.isLost ? .critical : .warning }
         // Only a publisher with confirms learns of the refusal.
-        let publishers =
-            queue.facts.channelsByVhost[queue.id.vhost.exact]?.filter { $0.history.last?.published ?? 0 > 0 } ?? []
-        return queue.role == .deadLetters || !publishers.isEmpty && publishers.allSatisfy { $0.info.confirm == false }
-            ? .critical : .warning
+        let publishers = queue.facts.channels(in: queue.id.vhost).filter { $0.history.last?.published ?? 0 > 0 }
+        let goesUnnoticed = !publishers.isEmpty && publishers.allSatisfy { $0.info.confirm == false }
+        return queue.role == .deadLetters || goesUnnoticed ? .critical : .warning
     }
 
     var size: Double { perSecond ?? 0 }

@@ -81,7 +81,7 @@ struct ConnectionChurn: Rule {
         guard facts.observed.broker?.isRabbitMQ == true, facts.has(.channels), window >= facts.lag,
             let all = facts.observed.vhosts[vhost.exact]?.history.map(\.published)
         else { return nil }
-        let channels = (facts.channelsByVhost[vhost.exact] ?? []).map { channel in
+        let channels = facts.channels(in: vhost).map { channel in
             channel.history.span >= facts.lag
                 ? channel.history.map(\.published).rate(over: window) : channel.info.messageStats?.publish?.rate ?? 0
         }

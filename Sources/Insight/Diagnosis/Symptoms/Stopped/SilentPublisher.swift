@@ -11,60 +11,23 @@ struct SilentPublisher: Rule {
     static let layer = Layer.symptom(.stopped)
     static let explains: Set<Problem.Kind> = [.silentPublisher]
 
-    /// Fewer messages than this are no steady flow.
-    private static let minMessages = 30
-    /// A deployment may interrupt a publisher for this long.
-    private static let minSilence: Seconds = 90
-    /// A flow that has lasted this long, and since the history begins, was no job that may have finished.
-    private static let constantTime: Seconds = 300
-    /// Each sample of a steady flow has new messages, but one may come this much later than the others.
-    private static let sampleJitter: Seconds = 5
-
     let usualPerSecond: Double
     let silentSeconds: Seconds
     let clients: [Client]
 
     static func find(in facts: Facts) -> [Finding] {
-        guard facts.hasCounters else { return [] }
-        let open = facts.troubled.filter { $0.type == .queue && facts.isOpen(kind, $0) }.compactMap {
-            facts.queue($0.id)
-        }
-        return (facts.queues + open).compactMap { queue in
-            let (published, earlier) = (queue.published, facts.problem(kind, of: queue.object))
-            let silent = published.unchangedFor
-            guard silent >= facts.scaled(minSilence), !queue.record.isExclusive, !queue.record.isAutoDelete,
-                queue.role == .work,
-                !Purpose.errorQueue.matches(queue.id.name)
-            else { return nil }
-            // The time before the silence in which every sample had new messages.
-            let rows = published.rows.dropLast().reversed().prefix {
-                $0.until - $0.time < facts.lag + sampleJitter && $0.value > 0
+        facts.silences.compactMap { silence in
+            let queue = silence.queue
+            let earlier = facts.problem(kind, of: queue.object)?.cause as? Self
+            var clients = silence.stoppedChannels.compactMap(facts.client)
+            if clients.isEmpty, let earlier {
+                clients = earlier.clients.filter { facts.observed.connections[$0.connection] != nil }
             }
-            let steady = (published.rows.last?.time ?? 0) - (rows.last?.time ?? .infinity)
-            let count = queue.latest.published - (rows.last?.value ?? 0)
-            let known = earlier?.cause as? Self
-            guard
-                known != nil
-                    || steady >= facts.patience && count >= minMessages
-                        && silent >= Habit.pauseMargin * published.usualPause(while: { $0 > 0 })
-            else { return nil }
-            // Its channel has published at least as much, and has stood still since.
-            let stopped = (facts.channelsByVhost[queue.id.vhost.exact] ?? []).filter { channel in
-                let own = channel.history.map(\.published)
-                return own.last ?? 0 >= min(count, minMessages)
-                    && own.unchangedFor >= max(facts.lag, min(own.span, silent) - facts.comparableTime)
-                    && own.unchangedFor <= silent + facts.comparableTime
-            }.compactMap { facts.client(of: $0.info) }
-            let clients =
-                stopped.isEmpty
-                ? (known?.clients ?? []).filter { facts.observed.connections[$0.connection] != nil } : stopped
-            let wasConstant =
-                steady >= facts.scaled(constantTime) && rows.last?.time ?? 0 <= published.start + facts.lag
-            guard !clients.isEmpty || wasConstant || known?.clients.isEmpty == true else { return nil }
-            return Self(
-                usualPerSecond: known?.usualPerSecond ?? Double(count) / steady, silentSeconds: silent, clients: clients
-            )
-            .finding(.warning, queue.object, lasted: silent, chart: (.publishes, published))
+            guard !clients.isEmpty || silence.wasConstant || earlier?.clients.isEmpty == true else { return nil }
+            let cause = Self(
+                usualPerSecond: earlier?.usualPerSecond ?? silence.usualPerSecond, silentSeconds: silence.seconds,
+                clients: clients)
+            return cause.finding(.warning, queue.object, lasted: silence.seconds, chart: (.publishes, queue.published))
         }
     }
 
@@ -81,5 +44,84 @@ struct SilentPublisher: Rule {
 
     var remedies: [Remedy] {
         [Remedy("Check the publisher and its data source. If the pause is expected, mute this problem.")]
+    }
+}
+
+/// The pause of a queue that used to get messages without a break.
+struct Silence {
+    /// Fewer messages than this are no steady flow.
+    private static let minMessages = 30
+    /// A deployment may interrupt a publisher for this long.
+    private static let minTime: Seconds = 90
+    /// A flow that has lasted this long, and since the history begins, was no job that may have finished.
+    private static let constantTime: Seconds = 300
+    /// Each sample of a steady flow has new messages, but one may come this much later than the others.
+    private static let sampleJitter: Seconds = 5
+    /// If more channels than this may have been the publisher, reading the past of each costs the broker too much.
+    private static let maxChannelsInDoubt = 20
+
+    let queue: QueueFacts
+    let seconds: Seconds
+    /// When the steady flow began and ended, and how many messages it brought.
+    private let flowBegan: Seconds
+    private let flowEnded: Seconds
+    private let messages: Int
+
+    static func all(_ facts: Facts) -> [Silence] {
+        guard facts.hasCounters else { return [] }
+        let reported = facts.troubled.filter { $0.type == .queue && facts.isOpen(.silentPublisher, $0) }
+        return (facts.queues + reported.compactMap { facts.queue($0.id) }).compactMap(Silence.init)
+    }
+
+    private init?(_ queue: QueueFacts) {
+        let facts = queue.facts
+        let published = queue.published
+        seconds = published.unchangedFor
+        guard seconds >= facts.scaled(Self.minTime), !queue.record.isExclusive, !queue.record.isAutoDelete,
+            queue.role == .work, !Purpose.errorQueue.matches(queue.id.name)
+        else { return nil }
+        let flow = published.rows.dropLast().reversed().prefix {
+            $0.until - $0.time < facts.lag + Self.sampleJitter && $0.value > 0
+        }
+        self.queue = queue
+        flowEnded = published.changedAt
+        flowBegan = flow.last?.time ?? flowEnded
+        messages = queue.latest.published - (flow.last?.value ?? 0)
+
+        guard !facts.isOpen(.silentPublisher, queue.object) else { return }
+        let wasSteady = flowEnded - flowBegan >= facts.patience && messages >= Self.minMessages
+        guard wasSteady, seconds >= Habit.pauseMargin * published.usualPause(while: { $0 > 0 }) else { return nil }
+    }
+
+    var usualPerSecond: Double { Double(messages) / max(1, flowEnded - flowBegan) }
+
+    /// Whether the messages had come for as long as the broker remembers.
+    var wasConstant: Bool {
+        let facts = queue.facts
+        return flowEnded - flowBegan >= facts.scaled(Self.constantTime)
+            && flowBegan <= queue.published.start + facts.lag
+    }
+
+    /// The channels that have published enough and stopped when the flow did, as far as their histories show.
+    var stoppedChannels: [ChannelInfo] {
+        let facts = queue.facts
+        return possiblePublishers.filter { channel in
+            let published = channel.history.map(\.published)
+            let earliest = flowEnded - facts.comparableTime
+            let latest = max(published.start, flowEnded) + facts.comparableTime
+            return published.unchangedFor >= facts.lag && (earliest...latest).contains(published.changedAt)
+        }.map(\.info)
+    }
+
+    /// The channels that publish nothing now. Only their past shows which of them stopped when the flow did.
+    var channelsInDoubt: [String] {
+        let idle = possiblePublishers.filter { $0.info.messageStats?.publish?.rate ?? 0 == 0 }
+        return idle.count <= Self.maxChannelsInDoubt ? idle.map(\.info.name) : []
+    }
+
+    private var possiblePublishers: [Observations.Tracked<ChannelInfo>] {
+        queue.facts.channels(in: queue.id.vhost).filter {
+            $0.history.last?.published ?? 0 >= min(messages, Self.minMessages)
+        }
     }
 }

@@ -71,24 +71,36 @@ struct Hoard: Sendable {
 
     init?(_ queue: QueueFacts, wasHoarding: Bool) {
         let facts = queue.facts
-        guard queue.latest.unacked >= Self.minHeld, queue.latest.ready == 0, queue.consumers.count > 1,
-            !queue.holdsScheduledTasks, let top = queue.busiestConsumer, let channel = top.channel,
-            channel.span >= facts.lag
+        guard let suspect = Self.suspect(in: queue), let channel = suspect.consumer.channel, channel.span >= facts.lag
         else { return nil }
-        let held = min(channel.last?.unacked ?? 0, queue.latest.unacked)
-        self.held = held
-        client = top.client
+        client = suspect.consumer.client
+        held = suspect.held
+        seconds = suspect.seconds
         acksPerSecond = channel.map(\.settled).rate(over: facts.patience)
-        seconds = queue.history.duration { $0.unacked >= Self.minHeld }
 
-        let others = queue.consumers.count - 1
-        let isLopsided = held >= Self.minHeld && held >= Self.imbalance * (queue.latest.unacked - held) / others
-        guard isLopsided, seconds >= facts.patience, acksPerSecond > 0 else { return nil }
+        guard acksPerSecond > 0 else { return nil }
         guard !wasHoarding else { return }
         // A large prefetch has the same effect as none. What it finishes soon is not worth an alarm.
         let takesLong = Double(held) / acksPerSecond >= facts.periods.trend
-        let hasHeldThem = channel.duration { $0.unacked * 2 >= held } >= min(channel.span, facts.patience)
+        let hasHeldThem = channel.duration { $0.unacked * 2 >= suspect.held } >= min(channel.span, facts.patience)
         guard takesLong, hasHeldThem else { return nil }
+    }
+
+    /// The channels of consumers that hold most of a backlog. Only their past shows how fast they work.
+    static func channelsInDoubt(_ facts: Facts) -> [String] {
+        facts.queues.compactMap { suspect(in: $0)?.consumer.info.channelDetails?.name }
+    }
+
+    /// The consumer that holds nearly all messages of a queue, and for how long the queue has had that many.
+    private static func suspect(in queue: QueueFacts) -> (consumer: QueueFacts.Consumer, held: Int, seconds: Seconds)? {
+        guard queue.latest.unacked >= minHeld, queue.latest.ready == 0, queue.consumers.count > 1,
+            !queue.holdsScheduledTasks, let busiest = queue.busiestConsumer
+        else { return nil }
+        let held = min(busiest.channel?.last?.unacked ?? 0, queue.latest.unacked)
+        let others = queue.consumers.count - 1
+        let isLopsided = held >= minHeld && held >= imbalance * (queue.latest.unacked - held) / others
+        let seconds = queue.history.duration { $0.unacked >= minHeld }
+        return isLopsided && seconds >= queue.facts.patience ? (busiest, held, seconds) : nil
     }
 }
 

@@ -81,6 +81,8 @@ struct Standstill: Sendable {
 struct DelayStandstill: Sendable {
     /// Shorter pauses come from delays that differ a little.
     private static let minTime: Seconds = 90
+    /// Messages have left the queue if they are this many times as many as its figures can be off.
+    private static let flowMargin = 2
 
     let seconds: Seconds
     /// How long messages used to wait; nil if none was seen to leave.
@@ -99,7 +101,8 @@ struct DelayStandstill: Sendable {
         // By Little's law, the wait was the length divided by the rate.
         let length = queue.ready.value(ago: seconds + facts.lag) ?? 0
         let rate = queue.published.rate(over: seconds)
-        let hasFlowed = queue.latest.unread - (left.value(ago: left.span) ?? 0) > 2 * slack && rate > 0
+        let everLeft = queue.latest.unread - (left.value(ago: left.span) ?? 0)
+        let hasFlowed = everLeft > Self.flowMargin * queue.unreadSlack(over: left.span) && rate > 0
         usualSeconds = earlier?.usualSeconds ?? (hasFlowed ? Double(length) / rate : nil)
 
         guard seconds >= facts.scaled(Self.minTime) else { return nil }

@@ -1,0 +1,143 @@
+import Testing
+import WarrenManagementModel
+
+@testable import WarrenDiagnosis
+
+/// A check of a RabbitMQ whose lists cost so much that each is read only once. What else a rule needs, it must ask for.
+@Suite struct ShortCheckTests {
+    private var diagnosis = Diagnosis()
+
+    init() {
+        diagnosis.record(.broker(BrokerTraits(EndpointCapabilities(product: .rabbitMQ, version: "4.3.6"))), at: 0)
+    }
+
+    private var alarms: [Problem] { Verdict(diagnosis.log).alarms.map(\.problem) }
+    private var isWaiting: Bool { diagnosis.log.notChecked.contains { $0.isInProgress } }
+
+    private mutating func tell(_ readings: [Reading], at time: Seconds) {
+        for reading in readings { diagnosis.record(reading, at: time) }
+        diagnosis.evaluate(at: time)
+    }
+
+    /// Reads every list of a scene, and then the past of one queue. Its figures depend on the seconds before now.
+    private mutating func look(at scene: Scene, pastOf name: String, _ figures: [String: (Int) -> Int]) throws {
+        let readings = try scene.allReadings()
+        tell(readings, at: 0)
+        for case .queues(let queues) in readings {
+            tell([.queue(try #require(queues.first { $0.name == name }), past: past(figures))], at: 1)
+        }
+    }
+
+    private func past(_ figures: [String: (Int) -> Int]) -> KeptCounters {
+        let ages = stride(from: 0, through: KeptCounters.span, by: KeptCounters.step)
+        return KeptCounters(figures: figures.mapValues { ages.map($0) })
+    }
+
+    private mutating func listConnection(channels: Int, at time: Seconds) throws {
+        var scene = Scene(time: 0)
+        scene.connection("pricing", more: ["channels": .integer(channels)])
+        tell(try scene.allReadings(), at: time)
+    }
+
+    @Test("the past of its channel shows that a consumer hoards")
+    mutating func hoarding() throws {
+        var scene = Scene(time: 0)
+        scene.queue("images", unacked: 3_000, acked: 900)
+        scene.consumer("greedy", of: "images", prefetch: 0, unacked: 3_000, acked: 900)
+        scene.consumer("idle", of: "images", prefetch: 0)
+        let counters: [String: (Int) -> Int] = ["deliver_get": { _ in 3_900 }, "ack": { 900 - $0 }]
+        let levels: [String: (Int) -> Int] = [
+            "messages": { 3_000 + $0 }, "messages_unacknowledged": { 3_000 + $0 }, "publish": { _ in 3_900 },
+        ]
+        try look(at: scene, pastOf: "images", counters.merging(levels) { $1 })
+        #expect(isWaiting && diagnosis.requests == [.channelPast("greedy (1)")])
+
+        tell([.channelPast("greedy (1)", past(counters))], at: 2)
+        #expect(alarms.map(\.kind) == [.hoardingConsumer])
+        #expect(!isWaiting)
+    }
+
+    @Test("the past of the idle channels shows which publisher has gone silent, however late it is read")
+    mutating func silentPublisher() throws {
+        var scene = Scene(time: 0)
+        scene.consumed("orders", acked: 500)
+        scene.channel("checkout", ["publish": 500])
+        scene.channel("old-import", ["publish": 9_000])
+        let flow = { (age: Int) in min(500, max(0, 5 * (300 - age))) }
+        try look(at: scene, pastOf: "orders", ["publish": flow, "deliver_get": flow, "ack": flow])
+        #expect(isWaiting && diagnosis.requests == [.channelPast("checkout (1)"), .channelPast("old-import (1)")])
+
+        for case .queues(let queues) in try scene.allReadings() { tell([.queues(queues)], at: 40) }
+        tell([.channelPast("checkout (1)", past(["publish": { flow($0 - 40) }]))], at: 41)
+        tell([.channelPast("old-import (1)", past(["publish": { _ in 9_000 }]))], at: 41)
+        #expect(alarms.map(\.kind) == [.silentPublisher])
+        #expect(alarms.first?.cause.clients.map(\.name) == ["checkout"])
+    }
+
+    @Test(
+        "a connection with many channels is followed until a leak shows, or its count stands still", arguments: [0, 2])
+    mutating func channelLeak(growth: Int) throws {
+        try listConnection(channels: 300, at: 0)
+        var time = 0
+        while isWaiting, time < 60 {
+            time += 3
+            diagnosis.evaluate(at: Seconds(time))
+            try #require(diagnosis.requests == [.channelCount(connection: "pricing")])
+            tell([.channelCount(connection: "pricing", 300 + growth * (time / 5))], at: Seconds(time))
+        }
+        #expect(time == (growth > 0 ? 15 : 12))
+        #expect(alarms.map(\.kind) == (growth > 0 ? [.channelLeak] : []))
+    }
+
+    @Test("a connection that cannot be read by itself does not hold up the check")
+    mutating func refusedCount() throws {
+        try listConnection(channels: 300, at: 0)
+        try #require(isWaiting)
+        tell([.unanswered(.channelCount(connection: "pricing"))], at: 3)
+        #expect(!isWaiting && alarms.isEmpty)
+    }
+
+    @Test("a channel leak is found although one list comes late")
+    mutating func lateList() throws {
+        for (time, channels) in [(0.7, 393), (5.3, 395), (10.4, 398), (15.2, 400)] {
+            try listConnection(channels: channels, at: time)
+        }
+        #expect(alarms.map(\.kind) == [.channelLeak])
+    }
+
+    @Test("while messages are unroutable, the exchanges are asked for a second time before their turn")
+    mutating func secondListOfExchanges() throws {
+        func scene(dropped: Int) -> Scene {
+            var scene = Scene(time: 0)
+            scene.exchange("events", in: dropped)
+            scene.vhostCounts = ["drop_unroutable": dropped]
+            return scene
+        }
+        tell(try scene(dropped: 2_000).allReadings(), at: 0)
+        tell([.vhostPast("/", past(["drop_unroutable": { 2_000 - 2 * $0 }]))], at: 1)
+        #expect(isWaiting && diagnosis.requests.isEmpty)
+        diagnosis.evaluate(at: 10)
+        #expect(diagnosis.requests == [.list(.exchanges)])
+
+        tell(try scene(dropped: 2_022).allReadings().filter { $0.source == .exchanges }, at: 11)
+        #expect(alarms.map(\.subject.name) == ["events"])
+        #expect(!isWaiting)
+    }
+
+    @Test("a delay queue that worked for half a minute, and then only filled, is blocked")
+    mutating func blockedDelay() throws {
+        let published = { (age: Int) in max(0, 800 - 2 * age) }
+        let ready = { (age: Int) in max(min(20, published(age)), published(age) - 60) }
+        func scene(at time: Int) -> Scene {
+            var scene = Scene(time: time)
+            let arguments: Fields = ["x-dead-letter-exchange": "", "x-dead-letter-routing-key": "jobs"]
+            scene.queue("scheduled", arguments, ready: ready(-time), unread: 60)
+            scene.consumed("jobs")
+            return scene
+        }
+        let figures = ["publish": published, "messages": ready, "messages_ready": ready]
+        try look(at: scene(at: 0), pastOf: "scheduled", figures)
+        for time in [5, 10, 15] { tell(try scene(at: time).allReadings(), at: Seconds(time)) }
+        #expect(alarms.map(\.kind) == [.blockedDelay])
+    }
+}
