@@ -6,13 +6,15 @@ import WarrenManagementModel
 /// The monitor does little, and says the same as if it did everything.
 @Suite struct LightnessTests {
     /// The milliseconds at which a refresh is published, if the overview takes 10 of them, and the others longer.
-    private func publishingTimes(othersTake seconds: Double, isManual: Bool = false) -> Set<Int> {
+    private func publishingTimes(othersTake seconds: Double, isManual: Bool = false, within time: Double = 0.9) -> Set<
+        Int
+    > {
         var rig = MonitorRig(.rabbit)
         rig.run(until: 4)
         rig.work = { $0 == .overview ? 0.01 : seconds }
         if isManual { rig.send(.refresh) }
         let start = isManual ? 4.0 : 5
-        rig.run(until: start + 0.9)
+        rig.run(until: start + time)
         return Set(
             rig.published.map { Int((($0.time - .seconds(start)) / .milliseconds(1)).rounded()) }.filter { $0 >= 0 })
     }
@@ -42,8 +44,19 @@ import WarrenManagementModel
         #expect([names(filter), names(nil)] == ["c", "ac"])
     }
 
-    @Test("an answer waits a quarter of a second at most for a slow one")
-    func slowAnswer() { #expect(publishingTimes(othersTake: 0.8) == [260, 800]) }
+    @Test("an answer waits for a slow one, but no longer than a fifth of its interval")
+    func slowAnswer() {
+        #expect(publishingTimes(othersTake: 0.8) == [800])
+        #expect(publishingTimes(othersTake: 1.5, within: 2) == [1_010, 1_500])
+    }
+
+    @Test("the first answer for the screen waits only a quarter of a second for a slow one")
+    func firstAnswer() {
+        var rig = MonitorRig(.rabbit)
+        rig.work = { $0 == .capabilities ? 2 : $0 == .overview ? 0.01 : 0.8 }
+        rig.run(until: 3)
+        #expect(rig.published.first { $0.overview.value != nil }?.time == .milliseconds(2_260))
+    }
 
     @Test("after a command no answer waits for another")
     func afterCommand() { #expect(publishingTimes(othersTake: 0.03, isManual: true) == [0, 10, 30]) }

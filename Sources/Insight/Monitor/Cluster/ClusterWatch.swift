@@ -72,6 +72,9 @@ struct ClusterWatch: Sendable {
         return observer.leaderships.filter { $0.type == .quorum && $0.members.count > 1 }
     }
 
+    /// How many of its questions an endpoint has not answered yet.
+    func openQuestions(to endpoint: Int) -> Int { nodeWatch.openQuestions(to: endpoint) }
+
     // MARK: Around each event
 
     mutating func advance(to now: Duration, _ state: MonitorState) {

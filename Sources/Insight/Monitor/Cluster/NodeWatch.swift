@@ -2,7 +2,7 @@ import WarrenBasics
 import WarrenDiagnosis
 import WarrenManagementModel
 
-/// Decides which node to ask what, and when. A pure state machine beside the ``Scheduler``, whose limits do not count here.
+/// Decides which node to ask what, and when. A pure state machine beside the ``Scheduler``, whose limits do not hold it back.
 ///
 /// - Every node gets a heartbeat each second: at its own URL, or else at the address that its listener gives.
 /// - In calm, one node a second is asked for the members of one quorum queue. Without such a queue, each node is asked for
@@ -118,6 +118,16 @@ struct NodeWatch: Sendable {
     func node(at endpoint: Int) -> String? {
         let site = sites[endpoint]
         return site.isShared || sites.count == 1 && site.answers < Self.trustAfter ? nil : site.node
+    }
+
+    /// The questions that wait at the management API of an endpoint. The others have gone to a neighbour or to Prometheus.
+    func openQuestions(to endpoint: Int) -> Int {
+        slots.count { lane, slot in
+            switch lane.kind {
+            case .heartbeat(neighbour: .some), .terms, .depths: false
+            default: slot.isOpen && lane.endpoint == endpoint
+            }
+        }
     }
 
     /// The node that a heartbeat has gone to, empty if that is not known; nil if its answer means nothing.

@@ -160,6 +160,7 @@ struct MonitorCore: Sendable {
         _ id: Int, _ result: Result<Answer, EndpointError>, replyTimes: [Duration], at now: Duration
     ) {
         guard let query = scheduler.inFlight.first(where: { $0.id == id })?.query else { return }
+        let isFirst = scheduler[query].answeredAt == nil
         switch result {
         case .success(let answer) where cluster.isRepeated(answer, to: query, at: now):
             finish(id, .failure(.repeatedAnswer), replyTimes: replyTimes, at: now)
@@ -168,11 +169,11 @@ struct MonitorCore: Sendable {
             receive(answer, to: request, at: now)
             // Most looks at single clients can wait for the next refresh.
             if case .object = query, survey?.hasNews == false { return }
-            publisher.noteAnswer(request.need.priority, at: now)
+            publisher.noteAnswer(to: request.need, isFirst: isFirst, at: now)
         case .failure(let error):
             guard let request = scheduler.finish(id, error: error, replyTimes: replyTimes, at: now) else { return }
             receive(error, to: query, at: now)
-            publisher.noteAnswer(request.need.priority, at: now)
+            publisher.noteAnswer(to: request.need, isFirst: isFirst, at: now)
         }
     }
 
@@ -219,8 +220,10 @@ struct MonitorCore: Sendable {
         updateNeeds(at: now)
         guard !demand.isResting else { return [] }
         guard contact.isConnected else { return scheduler.dispatch(at: now) { $0 == .capabilities } }
-        return cluster.precautions.holdsLists
-            ? scheduler.dispatch(at: now) { $0 == .nodes } : scheduler.dispatch(at: now)
+        let holdsLists = cluster.precautions.holdsLists
+        return scheduler.dispatch(at: now, beside: cluster.openQuestions(to: contact.endpoint)) {
+            !holdsLists || $0 == .nodes
+        }
     }
 
     private mutating func updateNeeds(at now: Duration) {

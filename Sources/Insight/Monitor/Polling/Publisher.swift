@@ -3,8 +3,11 @@
 struct Publisher: Sendable {
     /// The user waits for the answers that come this soon after a command.
     private static let commandTime: Duration = .seconds(1)
-    /// How long an answer waits at most for the others of its refresh.
-    private static let gatheringTime: (shown: Duration, hidden: Duration) = (.milliseconds(250), .seconds(1))
+    /// How long an answer waits at most for the others of its refresh. The first answer for the screen waits the shortest time,
+    /// and one that is not for the screen the longest.
+    private static let gatheringTimes = Duration.milliseconds(250)...Duration.seconds(1)
+    /// In between, an answer that replaces one on the screen may wait for this share of its interval.
+    private static let gatheringShare = 0.2
     /// Answers of single nodes are published at most this often, unless they are urgent.
     private static let nodesInterval: Duration = .milliseconds(900)
 
@@ -20,10 +23,17 @@ struct Publisher: Sendable {
         noteUrgent(at: now)
     }
 
-    mutating func noteAnswer(_ priority: Need.Priority, at now: Duration) {
-        guard priority > .screen || now - commandAt > Self.commandTime else { return noteUrgent(at: now) }
-        let latest = now + (priority == .background ? Self.gatheringTime.hidden : Self.gatheringTime.shown)
+    /// - Parameter isFirst: Whether the query has had no answer before.
+    mutating func noteAnswer(to need: Need, isFirst: Bool, at now: Duration) {
+        guard need.priority > .screen || now - commandAt > Self.commandTime else { return noteUrgent(at: now) }
+        let latest = now + Self.gatheringTime(for: need, isFirst: isFirst)
         deadline = min(deadline ?? latest, latest)
+    }
+
+    private static func gatheringTime(for need: Need, isFirst: Bool) -> Duration {
+        guard need.priority != .background else { return gatheringTimes.upperBound }
+        guard !isFirst, let interval = need.pace?.interval else { return gatheringTimes.lowerBound }
+        return min(max(interval * gatheringShare, gatheringTimes.lowerBound), gatheringTimes.upperBound)
     }
 
     mutating func noteAnswerOfNode(at now: Duration) {

@@ -109,14 +109,17 @@ struct Scheduler: Sendable {
     // MARK: Requests
 
     /// Returns the requests to send now, of the queries that may be sent.
-    mutating func dispatch(at now: Duration, where isAllowed: (Query) -> Bool = { _ in true }) -> [Request] {
+    ///
+    /// - Parameter others: How many other requests the endpoint is working on. They count towards the most that it gets at once.
+    mutating func dispatch(at now: Duration, beside others: Int = 0, where isAllowed: (Query) -> Bool) -> [Request] {
         guard throttledUntil <= now else { return [] }
         let due = needs.compactMap { need -> (need: Need, deadline: Duration)? in
             guard let dueAt = slots[need.query]?.dueAt, dueAt <= now, isAllowed(need.query) else { return nil }
             return (need, dueAt + need.priority.delay)
         }
         var requests: [Request] = []
-        for (need, _) in due.sorted(by: { $0.deadline < $1.deadline }) where hasRoom(for: need, at: now) {
+        for (need, _) in due.sorted(by: { $0.deadline < $1.deadline }) {
+            guard hasRoom(for: need, beside: others, at: now) else { continue }
             let request = Request(id: nextID, need: need, sentAt: now, wasAlone: inFlight.isEmpty)
             nextID += 1
             for index in inFlight.indices { inFlight[index].wasAlone = false }
@@ -131,12 +134,12 @@ struct Scheduler: Sendable {
         return requests
     }
 
-    private func hasRoom(for need: Need, at now: Duration) -> Bool {
+    private func hasRoom(for need: Need, beside others: Int, at now: Duration) -> Bool {
         guard !inFlight.contains(where: { $0.query == need.query }) else { return false }
         // Turning pages quickly must not make the broker sort several at once.
         if let resource = need.resource, inFlight.contains(where: { $0.need.resource == resource }) { return false }
         if need.priority <= .screen, !inFlight.contains(where: { $0.need.priority == need.priority }) { return true }
-        return inFlight.count < LinkEstimate.concurrencyRange.upperBound
+        return inFlight.count + others < LinkEstimate.concurrencyRange.upperBound
             && inFlight.count { now < hangsAt($0) } < link.concurrency
     }
 
@@ -189,7 +192,7 @@ struct Scheduler: Sendable {
 
     // MARK: Times
 
-    /// When ``dispatch(at:where:)`` has something new to do, unless a request ends before.
+    /// When ``dispatch(at:beside:where:)`` has something new to do, unless a request ends before.
     func nextWake(after now: Duration) -> Duration? {
         (slots.values.compactMap(\.dueAt) + inFlight.map(hangsAt) + [throttledUntil]).filter { $0 > now }.min()
     }
