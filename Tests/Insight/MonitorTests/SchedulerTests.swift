@@ -37,7 +37,9 @@ import WarrenManagementModel
         #expect(rig.core.scheduler.link.concurrency == 2 && rig.mostInFlight <= 5)
     }
 
-    @Test("the questions to single nodes take the places of lists, but never that of the nodes or of the screen")
+    @Test(
+        "the questions to single nodes take the places of lists, but leave one each for the nodes, the screen and the rest"
+    )
     func otherRequests() {
         let lists = [Source.policies, .bindings, .limits].map {
             Need(query: .survey($0), priority: .background, pace: nil)
@@ -45,12 +47,12 @@ import WarrenManagementModel
         let urgent = [
             Need(query: .nodes, priority: .nodes, pace: nil), Need(query: .overview, priority: .screen, pace: nil),
         ]
-        let sent = [0, 5, 20].map { others in
+        let sent = [0, 4, 5, 20].map { others in
             var scheduler = Scheduler()
             scheduler.need(urgent + lists, at: .zero)
             return scheduler.dispatch(at: .zero, beside: others) { _ in true }.count
         }
-        #expect(sent == [4, 3, 2])
+        #expect(sent == [4, 4, 3, 3])
     }
 
     @Test("a broker that has recovered gets more requests at once again")

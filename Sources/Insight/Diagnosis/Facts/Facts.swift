@@ -155,8 +155,13 @@ final class Facts {
 
     /// The channels of a virtual host, by name.
     func channels(in vhost: String) -> [Observations.Tracked<ChannelInfo>] {
-        (channelNamesByVhost[vhost.exact] ?? []).sorted().compactMap { observed.channels[$0] }
+        if let channels = channelsByVhost[vhost.exact] { return channels }
+        let channels = (channelNamesByVhost[vhost.exact] ?? []).sorted().compactMap { observed.channels[$0] }
+        channelsByVhost[vhost.exact] = channels
+        return channels
     }
+
+    private var channelsByVhost: [ExactName: [Observations.Tracked<ChannelInfo>]] = [:]
 
     private lazy var channelNamesByVhost = Dictionary(grouping: observed.channels.keys) {
         observed.channels[$0]?.info.vhost?.exact

@@ -45,8 +45,9 @@ extension UInt8 {
     fileprivate var isDigit: Bool { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(self) }
 
     /// Whether it is a character of ASCII other than a letter or a digit.
-    fileprivate var isSeparator: Bool {
-        let character = Character(Unicode.Scalar(self))
-        return character.isASCII && !character.isLetter && !isDigit
+    fileprivate var isSeparator: Bool { self < 0x80 && !isDigit && !isLetter }
+
+    private var isLetter: Bool {
+        (UInt8(ascii: "a")...UInt8(ascii: "z")).contains(self) || (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains(self)
     }
 }

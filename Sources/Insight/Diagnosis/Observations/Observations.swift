@@ -25,7 +25,7 @@ struct Observations: Sendable {
     }
 
     /// A list may be this much older than an answer about a single object that has arrived before it.
-    private static let maxListAge: Seconds = 10
+    private static let maxListAge: Seconds = 5
 
     private(set) var broker: BrokerTraits?
     private(set) var contactFailure: String?
@@ -33,6 +33,8 @@ struct Observations: Sendable {
     private(set) var readAt: [Source: Seconds] = [:]
     private(set) var failures: [Source: String] = [:]
     private(set) var overdue: [Source] = []
+    /// The lists for which a ``Request/list(_:)`` has failed. Their last readings are still valid.
+    private(set) var refusedBeforeTurn: Set<Source> = []
     private(set) var detailFailure: (reason: String, at: Seconds)?
     private(set) var startedAt: Seconds?
 
@@ -178,7 +180,7 @@ struct Observations: Sendable {
                 resources[name]?.logAskedAt = now
             case .userConnections(let user): turnover[user.exact, default: Turnover()].record([], at: now)
             case .channelCount(let name): connections[name]?.isCountRefused = true
-            case .list(let source): failures[source] = "the broker has not sent the list again"
+            case .list(let source): refusedBeforeTurn.insert(source)
             case .links(let name): connections[name]?.askedAt = now
             }
         }

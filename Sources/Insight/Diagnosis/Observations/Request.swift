@@ -180,7 +180,8 @@ package enum Request: Hashable, Sendable, Codable {
     /// The regular reading usually comes first, but on a busy broker it may be minutes away.
     private static func lists(_ facts: Facts) -> [ClientQuestion] {
         guard Unroutable.awaitsExchanges(facts), let readAt = facts.observed.readAt[.exchanges] else { return [] }
-        return [ClientQuestion(request: .list(.exchanges), dueAt: readAt + facts.lag)]
+        let isRefused = facts.observed.refusedBeforeTurn.contains(.exchanges)
+        return [ClientQuestion(request: .list(.exchanges), dueAt: isRefused ? .infinity : readAt + facts.lag)]
     }
 
     private static func vhosts(_ facts: Facts) -> [Request] {

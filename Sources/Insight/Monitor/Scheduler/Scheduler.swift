@@ -139,7 +139,9 @@ struct Scheduler: Sendable {
         // Turning pages quickly must not make the broker sort several at once.
         if let resource = need.resource, inFlight.contains(where: { $0.need.resource == resource }) { return false }
         if need.priority <= .screen, !inFlight.contains(where: { $0.need.priority == need.priority }) { return true }
-        return inFlight.count + others < LinkEstimate.concurrencyRange.upperBound
+        // The other requests may wait for a silent node, so they never take the last place of the rows and the diagnosis.
+        let rivals = inFlight.contains { $0.need.priority > .screen } ? others : 0
+        return inFlight.count + rivals < LinkEstimate.concurrencyRange.upperBound
             && inFlight.count { now < hangsAt($0) } < link.concurrency
     }
 

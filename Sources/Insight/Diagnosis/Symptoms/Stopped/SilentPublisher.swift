@@ -70,7 +70,8 @@ struct Silence {
     static func all(_ facts: Facts) -> [Silence] {
         guard facts.hasCounters else { return [] }
         let reported = facts.troubled.filter { $0.type == .queue && facts.isOpen(.silentPublisher, $0) }
-        return (facts.queues + reported.compactMap { facts.queue($0.id) }).compactMap(Silence.init)
+        let queues = facts.queues + reported.compactMap { facts.queue($0.id) }
+        return queues.compactMap(Silence.init).uniqued(on: \.queue.id)
     }
 
     private init?(_ queue: QueueFacts) {
