@@ -111,20 +111,33 @@ def test_growth_that_ends_by_itself_is_no_warning(binary, new_rabbitmq, request,
         assert alarms(binary, broker, tmp_path, 300, record_as=name) == []
 
 
-def test_a_client_that_polls_without_a_pause_is_named(binary, new_rabbitmq, tmp_path):
+def test_with_the_advised_size_of_the_log_the_disk_does_not_fill(binary, new_rabbitmq, small_disk, tmp_path):
+    broker = new_rabbitmq("4.3", *small_disk, "--config", "quorum_queue.wal_max_size_bytes = 100000000").start()
+    with situation(broker, "log_fills_disk"):
+        assert alarms(binary, broker, tmp_path, 300) == []
+        assert not has_alarm(broker)
+
+
+def test_a_client_that_polls_is_named_unless_it_pauses(binary, new_rabbitmq, tmp_path):
     broker = new_rabbitmq("4.3").start()
     with situation(broker, "polling_without_pause"):
         time.sleep(10)
         [problem] = alarms(binary, broker, tmp_path, 16, record_as="polling_without_pause", kind="busy-polling")
     assert problem["kind"] == "busy-polling" and "report-worker" in problem["summary"]
+    with situation(broker, "polling_with_pause"):
+        time.sleep(10)
+        assert alarms(binary, broker, tmp_path, 16) == []
 
 
-def test_a_warning_comes_before_the_descriptors_run_out(binary, new_rabbitmq, tmp_path):
+def test_a_warning_comes_before_the_descriptors_run_out_and_fewer_connections_end_it(binary, new_rabbitmq, tmp_path):
     broker = new_rabbitmq("4.3")
     broker.command = ["prlimit", "--nofile=400:400", *broker.command]
     with situation(broker.start(), "descriptors_run_out"):
         [problem] = alarms(binary, broker, tmp_path, EARLY, record_as="descriptors_run_out", kind="descriptors-low")
-    assert problem["kind"] == "descriptors-low" and "user plant" in problem["summary"]
+        assert problem["kind"] == "descriptors-low" and "user plant" in problem["summary"]
+    # The clients have gone with the situation.
+    eventually(lambda: time.sleep(1) or broker.api("GET", "nodes")[1][0]["fd_used"] < 100, "the descriptors to be freed")
+    assert "descriptors-low" not in [problem["kind"] for problem in alarms(binary, broker, tmp_path, 16)]
 
 
 def test_a_certificate_that_will_expire_is_named_until_it_is_replaced(binary, new_rabbitmq, tmp_path):
