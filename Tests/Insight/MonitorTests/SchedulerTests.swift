@@ -38,7 +38,7 @@ import WarrenManagementModel
     }
 
     @Test(
-        "the questions to single nodes take the places of lists, but leave one each for the nodes, the screen and the rest"
+        "the questions to single nodes take the places of lists for five seconds, but never that of the nodes or the screen"
     )
     func otherRequests() {
         let lists = [Source.policies, .bindings, .limits].map {
@@ -47,12 +47,13 @@ import WarrenManagementModel
         let urgent = [
             Need(query: .nodes, priority: .nodes, pace: nil), Need(query: .overview, priority: .screen, pace: nil),
         ]
-        let sent = [0, 4, 5, 20].map { others in
+        func sent(beside others: Int, after seconds: Int = 0) -> Int {
             var scheduler = Scheduler()
             scheduler.need(urgent + lists, at: .zero)
-            return scheduler.dispatch(at: .zero, beside: others) { _ in true }.count
+            return scheduler.dispatch(at: .seconds(seconds), beside: others) { _ in true }.count
         }
-        #expect(sent == [4, 4, 3, 3])
+        #expect([sent(beside: 0), sent(beside: 5), sent(beside: 20)] == [4, 3, 2])
+        #expect([sent(beside: 20, after: 4), sent(beside: 20, after: 5)] == [2, 4])
     }
 
     @Test("a broker that has recovered gets more requests at once again")

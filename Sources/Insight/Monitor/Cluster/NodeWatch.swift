@@ -100,6 +100,8 @@ struct NodeWatch: Sendable {
     private static let longPause = Duration.seconds(60)
 
     private static let maxExtra = 7
+    /// So many questions of one kind follow each other as soon as the one before is late.
+    private static let maxQuickQuestions = 4
     /// A single address may be that of a load balancer, until so many answers in a row have named one node.
     private static let trustAfter = 6
 
@@ -270,9 +272,11 @@ struct NodeWatch: Sendable {
             lane.extra = extra
             return (question: lane, slot: slots[Lane(lane)] ?? Slot())
         }
-        // The first ones follow quickly, because three answers are needed to name a node.
+        // The first ones follow quickly, because three answers are needed to name a node. The broker's identity needs only one.
         let waiting = lanes.count(where: \.slot.isOpen)
-        let pause = waiting == 0 ? interval : waiting < 4 ? Self.lateAfter : Self.interval
+        let followsQuickly = waiting < Self.maxQuickQuestions && question.kind != .identity
+        let pauseBesideLate = followsQuickly ? Self.lateAfter : Self.interval
+        let pause = waiting == 0 ? interval : pauseBesideLate
         let due = lanes.map { max($0.slot.askedAt.map { $0 + pause } ?? .zero, $0.slot.notBefore) }.max() ?? .zero
         guard let free = lanes.first(where: { !$0.slot.isOpen }) else { return false }
         if due > plan.now { plan.wake = min(plan.wake, due) }

@@ -139,8 +139,8 @@ struct Scheduler: Sendable {
         // Turning pages quickly must not make the broker sort several at once.
         if let resource = need.resource, inFlight.contains(where: { $0.need.resource == resource }) { return false }
         if need.priority <= .screen, !inFlight.contains(where: { $0.need.priority == need.priority }) { return true }
-        // The other requests may wait for a silent node, so they never take the last place of the rows and the diagnosis.
-        let rivals = inFlight.contains { $0.need.priority > .screen } ? others : 0
+        // The other requests may wait for a silent node, so a query gives way to them only for a while.
+        let rivals = now - (self[need.query].dueAt ?? now) < Self.hangingTime ? others : 0
         return inFlight.count + rivals < LinkEstimate.concurrencyRange.upperBound
             && inFlight.count { now < hangsAt($0) } < link.concurrency
     }
