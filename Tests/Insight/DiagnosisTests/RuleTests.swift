@@ -683,6 +683,15 @@ func shovelInPlainCheck() throws {
     #expect(watch.alarms == ["warning shovel-without-target bridge"])
 }
 
+@Test("a local shovel whose definition the user may not read is not checked, unlike one that reports its target")
+func shovelWithoutDefinition() throws {
+    let local = try ShovelInfo(fields: ["vhost": "/", "name": "local", "state": "running", "src_queue": "outbox"])
+    let hidden = try Watch(minutes: 1) { $0.readings = [.shovels([local])] }
+    #expect(hidden.verdict.notChecked.map(\.subject) == ["the target of shovel local"])
+    let reported = try Watch(minutes: 1) { $0.readings = [try shovel(["dest_queue": "remote"])] }
+    #expect(reported.verdict.notChecked.isEmpty)
+}
+
 @Test("every kind of problem has a situation")
 func everyKind() {
     let named = Set(situations.compactMap { $0.alarm?.split(separator: " ")[1] })

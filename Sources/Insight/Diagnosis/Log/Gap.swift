@@ -37,6 +37,8 @@ package enum Gap: Hashable, Sendable, Codable {
     case countersUnsettled(Queues)
     /// The default exchange counts messages as dropped that may be direct replies.
     case directReplies(vhosts: [String])
+    /// Only the definitions of these running shovels say where they publish, and the user may not read those.
+    case shovelTargetsUnknown([ObjectID])
 
     /// Whether it closes as soon as the broker has answered.
     package var isInProgress: Bool {
@@ -80,6 +82,8 @@ package enum Gap: Hashable, Sendable, Codable {
         case .suspectsUnread(let queues), .observedBriefly(let queues, nil): queues.words
         case .deliveriesNotCounted(let queues), .countersUnsettled(let queues): "losses in \(queues.words)"
         case .directReplies: "unroutable messages of the default exchange"
+        case .shovelTargetsUnknown(let ids):
+            (ids.count == 1 ? "the target of shovel " : "the targets of shovels ") + ids.map(\.name).listed
         }
     }
 
@@ -96,6 +100,7 @@ package enum Gap: Hashable, Sendable, Codable {
         case .statisticsOff: "the broker's message statistics are switched off or failing"
         case .closedVhosts: "the user has no permission there"
         case .directReplies: "before 4.2, RabbitMQ counts direct replies as unroutable too"
+        case .shovelTargetsUnknown: "the definition of a shovel requires the policymaker tag"
         case .otherUsersClients: "the user lacks the monitoring tag"
         case .suspectsUnread: "the history is still being read"
         case .observedBriefly: "observed too briefly to judge whether the messages are being finished"
@@ -109,6 +114,8 @@ package enum Gap: Hashable, Sendable, Codable {
         switch self {
         case .closedVhosts(let names): names.contains { $0 === vhost } ? .closedVhosts([vhost]) : nil
         case .directReplies(let names): names.contains { $0 === vhost } ? self : nil
+        case .shovelTargetsUnknown(let ids):
+            ids.contains { $0.vhost === vhost } ? .shovelTargetsUnknown(ids.filter { $0.vhost === vhost }) : nil
         case .suspectsUnread(let queues): queues[vhost].map { .suspectsUnread([vhost: $0]) }
         case .observedBriefly(let queues, let ids):
             queues[vhost].map { .observedBriefly([vhost: $0], ids: ids?.filter { $0.vhost === vhost }) }
@@ -154,6 +161,8 @@ package enum Gap: Hashable, Sendable, Codable {
         }
         let uncounted = mayDrop.filter { $0.record.consumers?.allSatisfy(\.isCounted) == false }
         if !uncounted.isEmpty { gaps.append(.deliveriesNotCounted(Queues(uncounted.map(\.id)))) }
+        let shovels = observed.shovels.filter(\.value.hidesItsTarget).keys.sorted()
+        if !shovels.isEmpty { gaps.append(.shovelTargetsUnknown(shovels)) }
         if !facts.vhostsWithReplies.isEmpty {
             gaps.append(.directReplies(vhosts: facts.vhostsWithReplies.map(\.wrappedValue).sorted()))
         }

@@ -346,6 +346,11 @@ struct ShovelRecord {
     /// Stays at 0 where the broker does not count it.
     var forwarded = Timeline<Int>()
 
+    /// Whether it runs, and only a definition that was not read would tell where it publishes. A static shovel has none.
+    var hidesItsTarget: Bool {
+        forwarder.isConnected == true && info.vhost != nil && info.definition == nil && info.destination.uri == nil
+    }
+
     /// Without its parameter, only the name of a local shovel's source is known, and not its vhost.
     func mayConsume(_ queue: QueueID) -> Bool {
         forwarder.source == nil ? info.source.queue == queue.name : forwarder.consumes(queue)
