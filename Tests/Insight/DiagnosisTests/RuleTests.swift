@@ -172,6 +172,9 @@ private let consumers: [Situation] = [
         $0.consumer("greedy", of: "images", prefetch: 0, unacked: 5_000 - $1, acked: $1)
         $0.consumer("idle", of: "images", prefetch: 0)
     },
+    Situation("one message loops slowly, while the others are often in flight too", "warning redelivery-loop images") {
+        $0.consumed("images", unacked: $1 % 50 < 20 ? 2 : 1, acked: $1, redelivered: $1 * 4 / 10)
+    },
     Situation("more messages are in flight as the traffic rises") {
         $0.consumed("orders", unacked: 100 + $1 / 2, acked: $1 * 500 + $1 * $1, prefetch: 0)
     },

@@ -41,9 +41,9 @@ struct Redeliveries: Sendable {
     /// The redeliveries for each ack at which a loop is certain, at which it still lasts, and which are worth a note.
     /// Messages that fail once and then succeed make fewer redeliveries than acks.
     private static let perAck = (certain: 1.5, lasting: 1.0, noted: 0.25)
-    /// A slow loop among quick messages shows in the queue's length: it never empties, and has its lowest length in this share
-    /// of the samples. Messages that come and go would make it vary.
-    private static let floorShare = 0.7
+    /// A slow loop among quick messages shows in the queue's length: it never empties, and yet has its lowest length in most
+    /// samples. If all messages came and went, a queue that is so often nearly empty would sometimes be empty.
+    private static let floorShare = 0.5
     /// The redeliveries for each ack that such a loop must have.
     private static let slowLoopPerAck = 0.15
 
