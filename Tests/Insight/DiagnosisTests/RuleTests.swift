@@ -434,6 +434,12 @@ private let clients: [Situation] = [
         $0.exchange("celeryev", "topic", in: $1)
         $0.vhostCounts = ["drop_unroutable": $1]
     },
+    Situation("Celery's events come in bursts, which the vhost shows before the exchange does") {
+        func events(by time: Int) -> Int { time / 2 + time / 180 * 600 + 5 * max(0, time % 180 - 60) }
+        $0.exchange("celeryev", "topic", in: events(by: $1))
+        $0.exchange("", in: $1, out: $1)
+        $0.vhostCounts = ["drop_unroutable": events(by: $1 + 10)]
+    },
     Situation("an exchange keeps recent messages for later bindings") {
         $0.exchange("chat", "x-recent-history", in: $1)
         $0.vhostCounts = ["drop_unroutable": $1]

@@ -21,9 +21,12 @@ import WarrenManagementModel
 
     /// Reads every list of a scene, and then the past of one queue. Its figures depend on the seconds before now.
     private mutating func look(at scene: Scene, pastOf name: String, _ figures: [String: (Int) -> Int]) throws {
-        let readings = try scene.allReadings()
-        tell(readings, at: 0)
-        for case .queues(let queues) in readings {
+        tell(try scene.allReadings(), at: 0)
+        try tellPast(of: name, in: scene, figures)
+    }
+
+    private mutating func tellPast(of name: String, in scene: Scene, _ figures: [String: (Int) -> Int]) throws {
+        for case .queues(let queues) in try scene.allReadings() {
             tell([.queue(try #require(queues.first { $0.name == name }), past: past(figures))], at: 1)
         }
     }
@@ -116,12 +119,29 @@ import WarrenManagementModel
         tell(try scene(dropped: 2_000).allReadings(), at: 0)
         tell([.vhostPast("/", past(["drop_unroutable": { 2_000 - 2 * $0 }]))], at: 1)
         #expect(isWaiting && diagnosis.requests.isEmpty)
-        diagnosis.evaluate(at: 10)
-        #expect(diagnosis.requests == [.list(.exchanges)])
+        diagnosis.evaluate(at: 11)
+        #expect(diagnosis.requests == [.list(.exchanges)] && alarms.isEmpty)
 
-        tell(try scene(dropped: 2_022).allReadings().filter { $0.source == .exchanges }, at: 11)
+        tell(try scene(dropped: 2_024).allReadings().filter { $0.source == .exchanges }, at: 12)
         #expect(alarms.map(\.subject.name) == ["events"])
         #expect(!isWaiting)
+    }
+
+    @Test("the past of an empty work queue shows that the tasks in its scheduling queue are retries")
+    mutating func retriesOfEmptyQueue() throws {
+        var scene = Scene(time: 0)
+        scene.consumed("default", acked: 4_000)
+        scene.queue("default.DQ", unacked: 1_000, acked: 3_000)
+        scene.consumer("scheduler", of: "default.DQ", prefetch: 8_000, unacked: 1_000, acked: 3_000)
+        let attempts = { (age: Int) in 4 * (1_000 - age) }
+        let held = { (age: Int) in 1_000 - age }
+        let counters = ["publish": attempts, "deliver_get": attempts]
+        let ofScheduling = ["ack": { 3 * held($0) }, "messages": held, "messages_unacknowledged": held]
+        try look(at: scene, pastOf: "default.DQ", counters.merging(ofScheduling) { $1 })
+        #expect(isWaiting && diagnosis.requests.contains(.queue(QueueID(vhost: "/", name: "default"))))
+
+        try tellPast(of: "default", in: scene, counters.merging(["ack": attempts]) { $1 })
+        #expect(alarms.map(\.kind) == [.endlessRetries])
     }
 
     @Test("a delay queue that worked for half a minute, and then only filled, is blocked")

@@ -1,4 +1,6 @@
+import WarrenBasics
 package import WarrenManagementModel
+import WarrenTopology
 
 /// A question that the regular readings of the lists do not answer.
 package enum Request: Hashable, Sendable, Codable {
@@ -89,11 +91,24 @@ package enum Request: Hashable, Sendable, Codable {
         let canScreen = observed.readAt[.settings] != nil && observed.overview?.statisticsDisabled != true
         let keepsSamples = observed.broker?.isRabbitMQ == true && facts.hasCounters
         guard observed.isScreened ? canScreen : keepsSamples else { return owners(facts) }
-        return observed.queues.records.compactMap { id, record in
+        let ranked = observed.queues.records.compactMap { id, record -> Suspect? in
             guard record.type != .stream else { return nil }
             let rank = observed.isScreened ? rank(screened: id, record, facts) : rank(record, facts)
             return rank.map { Suspect(id: id, rank: $0, isFirst: record.askedAt == nil) }
-        } + owners(facts)
+        }
+        return (ranked + workQueuesOfHeldTasks(facts) + owners(facts)).uniqued(on: \.id)
+    }
+
+    /// Tasks that wait in a scheduling queue may be retries. Only the past of their work queue tells, even if that is empty.
+    private static func workQueuesOfHeldTasks(_ facts: Facts) -> [Suspect] {
+        facts.observed.queues.records.compactMap { id, scheduling in
+            guard scheduling.latest?.total ?? 0 > 0, let name = FrameworkProfile.workQueue(ofSchedulingQueue: id.name)
+            else { return nil }
+            let workID = QueueID(vhost: id.vhost, name: name)
+            guard let work = facts.observed.queues[workID], work.askedAt == nil, work.history.span < facts.periods.trend
+            else { return nil }
+            return Suspect(id: workID, rank: .troubled, isFirst: true)
+        }
     }
 
     /// Where every queue is in the list, its past is needed once, and only if it is from before the first reading.

@@ -52,7 +52,8 @@ struct Unroutable: Rule {
             $0.info.vhost === name && $0.history.last?.published ?? 0 > 0
         }
         // Exchanges must have been seen twice to tell which one it is.
-        let hasWaited = window > facts.periods.recent && facts.watched > facts.lag
+        let isSecondListDue = awaitsExchanges(facts) && !facts.observed.refusedBeforeTurn.contains(.exchanges)
+        let hasWaited = window > facts.periods.recent && facts.watched > facts.lag && !isSecondListDue
         let seenOnce = exchanges.filter { $0.history.span == 0 }
         let mayBeOptional = seenOnce.contains { isOptional($0.info, facts) }
         guard seenOnce.isEmpty || hasWaited && !mayBeOptional else { return [] }
@@ -62,11 +63,12 @@ struct Unroutable: Rule {
         let intended = suspects.filter(\.isOptional).reduce(0) { $0 + $1.missing }
         let others = suspects.filter { !$0.isOptional }
         let worst = others.first { $0.missing >= blamedShare * (rate - intended) }
-        let showsInVhost = rate > besideIntended.ofVhost * intended && !others.isEmpty
+        let exceedsIntended = rate > besideIntended.ofVhost * intended && !others.isEmpty
+        let showsInVhost = (intended == 0 || exceedsIntended) && !areAllIntended(counter, among: exchanges, facts)
         let showsInExchange = worst.map {
             $0.missing > besideIntended.ofExchange * intended && $0.exchange.history.span >= facts.periods.recent
         }
-        guard intended == 0 || showsInVhost || showsInExchange == true else { return [] }
+        guard showsInVhost || showsInExchange == true else { return [] }
 
         let channels = facts.channels(in: name).filter { $0.history.map(\.unroutable).change(over: window) > 0 }
         func finding(_ exchange: ExchangeInfo?, perSecond: Double, namesClients: Bool) -> Finding {
@@ -98,6 +100,20 @@ struct Unroutable: Rule {
         return [
             finding(blamed?.exchange.info, perSecond: max(rate - intended, blamed?.missing ?? 0), namesClients: true)
         ]
+    }
+
+    /// Whether the optional exchanges account for all that a vhost has ever dropped. When a burst begins, the vhost may show it
+    /// before its exchanges do, so their rates differ for a moment. Their totals differ only by the messages of that moment.
+    private static func areAllIntended(
+        _ dropped: Timeline<Int>, among exchanges: [Observations.Tracked<ExchangeInfo>], _ facts: Facts
+    ) -> Bool {
+        // For other brokers, the total of a vhost begins with the first reading.
+        guard facts.observed.broker?.isRabbitMQ == true else { return false }
+        let optional = exchanges.filter { isOptional($0.info, facts) }
+        let intended = optional.reduce(0) { $0 + max(0, $1.unrouted.last ?? 0) }
+        guard intended > 0, let listedAt = optional.map(\.history.end).min() else { return false }
+        let droppedBefore = dropped.value(ago: dropped.end - listedAt + facts.lag) ?? 0
+        return droppedBefore <= intended + toleratedMessages
     }
 
     /// Whether messages are unroutable, and only a second list of the exchanges can tell where.
