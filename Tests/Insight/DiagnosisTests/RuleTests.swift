@@ -440,6 +440,11 @@ private let clients: [Situation] = [
         $0.exchange("", in: $1, out: $1)
         $0.vhostCounts = ["drop_unroutable": events(by: $1 + 10)]
     },
+    Situation("beside Celery's events, an exchange counts a burst in before it counts it out") {
+        $0.exchange("celeryev", "topic", in: $1)
+        $0.exchange("", in: 200 * ($1 / 120), out: 200 * (max(0, $1 - 10) / 120))
+        $0.vhostCounts = ["drop_unroutable": $1]
+    },
     Situation("an exchange keeps recent messages for later bindings") {
         $0.exchange("chat", "x-recent-history", in: $1)
         $0.vhostCounts = ["drop_unroutable": $1]

@@ -63,10 +63,19 @@ struct Unroutable: Rule {
         let intended = suspects.filter(\.isOptional).reduce(0) { $0 + $1.missing }
         let others = suspects.filter { !$0.isOptional }
         let worst = others.first { $0.missing >= blamedShare * (rate - intended) }
-        let exceedsIntended = rate > besideIntended.ofVhost * intended && !others.isEmpty
-        let showsInVhost = (intended == 0 || exceedsIntended) && !areAllIntended(counter, among: exchanges, facts)
-        let showsInExchange = worst.map {
-            $0.missing > besideIntended.ofExchange * intended && $0.exchange.history.span >= facts.periods.recent
+        // The lists are read at different moments. That matters less over a longer time, and for a loss that goes on.
+        let optional = suspects.filter(\.isOptional).map(\.exchange)
+        let longest = min(optional.map(\.history.span).min() ?? window, facts.periods.history)
+        let exceedsIntended = [window, longest].allSatisfy { period in
+            let intended = optional.reduce(0) { $0 + $1.unrouted.rate(over: period) }
+            return counter.rate(over: period) > besideIntended.ofVhost * intended
+        }
+        let mayBeOther = intended == 0 || (exceedsIntended && !others.isEmpty)
+        let showsInVhost = mayBeOther && !areAllIntended(counter, among: exchanges, facts)
+        let showsInExchange = worst.map { suspect in
+            let isSteady = facts.steadyRate(of: suspect.exchange.unrouted, slack: { _ in toleratedMessages }) != nil
+            return isSteady && suspect.missing > besideIntended.ofExchange * intended
+                && suspect.exchange.history.span >= facts.periods.recent
         }
         guard showsInVhost || showsInExchange == true else { return [] }
 
