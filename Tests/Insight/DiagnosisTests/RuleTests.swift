@@ -440,6 +440,7 @@ private let clients: [Situation] = [
         $0.exchange("", in: $1, out: $1)
         $0.vhostCounts = ["drop_unroutable": events(by: $1 + 10)]
     },
+    // Seen on RabbitMQ 4.3.6: in a burst of 200 messages, publish_in and publish_out of one reply differed by up to 201.
     Situation("beside Celery's events, an exchange counts a burst in before it counts it out") {
         $0.exchange("celeryev", "topic", in: $1)
         $0.exchange("", in: 200 * ($1 / 120), out: 200 * (max(0, $1 - 10) / 120))

@@ -144,8 +144,10 @@ import WarrenManagementModel
         #expect(alarms.map(\.kind) == [.endlessRetries])
     }
 
-    @Test("a delay queue that worked for half a minute, and then only filled, is blocked")
-    mutating func blockedDelay() throws {
+    @Test(
+        "a delay queue that worked for half a minute, and then only filled, is blocked, in whatever order the answers come",
+        arguments: [[5, 10, 15], [10, 5, 15]])
+    mutating func blockedDelay(sampledAt: [Int]) throws {
         let published = { (age: Int) in max(0, 800 - 2 * age) }
         let ready = { (age: Int) in max(min(20, published(age)), published(age) - 60) }
         func scene(at time: Int) -> Scene {
@@ -157,7 +159,10 @@ import WarrenManagementModel
         }
         let figures = ["publish": published, "messages": ready, "messages_ready": ready]
         try look(at: scene(at: 0), pastOf: "scheduled", figures)
-        for time in [5, 10, 15] { tell(try scene(at: time).allReadings(), at: Seconds(time)) }
+        for (sampled, arrived) in zip(sampledAt, sampledAt.sorted()) {
+            for reading in try scene(at: sampled).allReadings() { diagnosis.record(reading, at: Seconds(arrived)) }
+        }
+        diagnosis.evaluate(at: 15)
         #expect(alarms.map(\.kind) == [.blockedDelay])
     }
 }

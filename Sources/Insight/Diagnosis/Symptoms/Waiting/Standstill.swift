@@ -97,7 +97,9 @@ struct DelayStandstill: Sendable {
         let left = queue.history.map(\.unread)
         let slack = queue.unreadSlack(over: facts.lag)
         let sinceLastLeft = left.duration { $0 >= queue.latest.unread - slack }
-        seconds = min(queue.ready.notFallenFor, queue.ready.duration { $0 > 0 }, sinceLastLeft)
+        // An older answer that arrives late makes it seem shorter by what was published in between.
+        let sinceShorter = queue.ready.notFallenFor(byMoreThan: queue.published.change(over: facts.lag))
+        seconds = min(sinceShorter, queue.ready.duration { $0 > 0 }, sinceLastLeft)
         // By Little's law, the wait was the length divided by the rate.
         let length = queue.ready.value(ago: seconds + facts.lag) ?? 0
         let rate = queue.published.rate(over: seconds)
