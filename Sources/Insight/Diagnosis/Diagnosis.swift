@@ -26,6 +26,8 @@ package struct Diagnosis: Sendable {
     package private(set) var log = ProblemLog()
     /// What the rules need to know about single objects, the most urgent first.
     package private(set) var requests: [Request] = []
+    /// The lists that should be read again soon, even if they are costly, because a rule cannot decide without that.
+    package private(set) var listsInDoubt: Set<Source> = []
     /// Tests switch this off, to show that the symptoms alone tell trouble from health.
     var findsCauses = true
     private var observations = Observations()
@@ -54,6 +56,7 @@ package struct Diagnosis: Sendable {
         symptoms.update(with: findings, facts)
         log.update(with: Self.withoutExplainedSymptoms(findings, facts), facts)
         requests = Request.all(facts)
+        listsInDoubt = Set(facts.doubts.flatMap(\.lists))
     }
 
     /// A general symptom gives way to the problem of its queue that explains it, also while that problem is clearing.

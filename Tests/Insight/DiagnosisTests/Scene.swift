@@ -234,7 +234,7 @@ extension Request {
     fileprivate var isForPast: Bool {
         switch self {
         case .queue, .channelPast, .vhostPast, .nodePast: true
-        case .links, .userConnections, .channelCount, .writeAheadLog, .list: false
+        case .links, .userConnections, .channelCount, .writeAheadLog: false
         }
     }
 }

@@ -118,13 +118,114 @@ import WarrenManagementModel
         }
         tell(try scene(dropped: 2_000).allReadings(), at: 0)
         tell([.vhostPast("/", past(["drop_unroutable": { 2_000 - 2 * $0 }]))], at: 1)
-        #expect(isWaiting && diagnosis.requests.isEmpty)
         diagnosis.evaluate(at: 11)
-        #expect(diagnosis.requests == [.list(.exchanges)] && alarms.isEmpty)
+        #expect(isWaiting && diagnosis.listsInDoubt == [.exchanges] && alarms.isEmpty)
 
         tell(try scene(dropped: 2_024).allReadings().filter { $0.source == .exchanges }, at: 12)
         #expect(alarms.map(\.subject.name) == ["events"])
         #expect(!isWaiting)
+    }
+
+    /// Reads all lists once, and then only those in doubt, every ten seconds.
+    private mutating func followDoubts(for seconds: Int, _ build: (inout Scene) throws -> Void) throws {
+        for time in stride(from: 0, through: seconds, by: 10) {
+            var scene = Scene(time: time)
+            try build(&scene)
+            let wanted = diagnosis.listsInDoubt
+            let readings = try scene.allReadings().filter { time == 0 || $0.source.map(wanted.contains) == true }
+            tell(readings, at: Seconds(time))
+        }
+    }
+
+    private var undecided: [String] {
+        for case .undecided(let objects) in diagnosis.log.notChecked { return objects.map(\.name) }
+        return []
+    }
+
+    /// A problem of which the broker keeps no samples, and a healthy application that looks the same at first.
+    struct Lookalike: CustomTestStringConvertible, Sendable {
+        let kind: Problem.Kind
+        let build: @Sendable (inout Scene, _ isHealthy: Bool) throws -> Void
+
+        var testDescription: String { kind.rawValue }
+    }
+
+    static let lookalikes = [
+        Lookalike(kind: .openTransaction) { scene, isHealthy in
+            let open = isHealthy ? 400 : 400 + 2 * scene.time
+            scene.channel(
+                "clearing", ["publish": isHealthy ? 50 * scene.time : 0], more: ["messages_uncommitted": .integer(open)]
+            )
+        },
+        Lookalike(kind: .clientIDClash) { scene, isHealthy in
+            let connectedAt = (isHealthy ? 0 : scene.time) - 5
+            scene.connection(
+                "socket \(connectedAt)", client: "charger-7",
+                more: ["protocol": "MQTT 3.1.1", "connected_at": .integer(connectedAt * 1_000)])
+        },
+        Lookalike(kind: .queueLeak) { scene, isHealthy in
+            for number in 0..<(isHealthy ? 120 : 120 + scene.time / 3) {
+                let name = "amq.gen-Zq7xK2mPv9LbT4cWn\(1_000 + number)"
+                scene.queue(name)
+                scene.consumer("backend", of: name)
+            }
+        },
+        Lookalike(kind: .streamDuplicates) { scene, isHealthy in
+            scene.queue("clicks", ["x-queue-type": "stream"], ready: isHealthy ? 900 + 5 * scene.time : 900)
+            let publisher = try StreamPublisher(fields: [
+                "queue": .object(["vhost": "/", "name": "clicks"]), "reference": "tracker",
+                "confirmed": .integer(5 * scene.time),
+            ])
+            scene.readings.append(.streamPublishers([publisher]))
+        },
+        Lookalike(kind: .federationDown) { scene, isHealthy in
+            let link = try FederationLink(fields: [
+                "vhost": "/", "upstream": "europe", "type": "exchange", "exchange": "orders",
+                "status": isHealthy && scene.time > 0 ? "running" : "starting",
+            ])
+            scene.readings.append(.federationLinks([link]))
+        },
+    ]
+
+    @Test(
+        "after one reading, what looks suspicious is named as not checked, and the check waits", arguments: lookalikes)
+    mutating func firstLook(at lookalike: Lookalike) throws {
+        try followDoubts(for: 0) { try lookalike.build(&$0, false) }
+        #expect(alarms.isEmpty && undecided.count == 1 && isWaiting)
+    }
+
+    @Test("a list in doubt is read again until the problem is found", arguments: lookalikes)
+    mutating func troubled(lookalike: Lookalike) throws {
+        try followDoubts(for: 60) { try lookalike.build(&$0, false) }
+        #expect(alarms.map(\.kind) == [lookalike.kind])
+        #expect(undecided.isEmpty && diagnosis.listsInDoubt.isEmpty)
+    }
+
+    @Test("the next reading clears a healthy application", arguments: lookalikes)
+    mutating func healthy(lookalike: Lookalike) throws {
+        try followDoubts(for: 10) { try lookalike.build(&$0, true) }
+        #expect(alarms.isEmpty && undecided.isEmpty && diagnosis.listsInDoubt.isEmpty && !isWaiting)
+    }
+
+    @Test("a consumer that works in batches leaks nothing, however seldom its queue is read", arguments: [21, 41, 61])
+    mutating func batches(secondsBetweenLists: Int) throws {
+        let delivered = { (time: Int) in 5 * (1_000 + time) + 15 }
+        let acked = { (time: Int) in delivered(time) / 100 * 100 }
+        let held = { (time: Int) in delivered(time) - acked(time) }
+        func scene(at time: Int) -> Scene {
+            var scene = Scene(time: time)
+            scene.consumed("clicks", unacked: held(time), acked: acked(time), prefetch: 100)
+            return scene
+        }
+        let figures: [String: (Int) -> Int] = [
+            "publish": { delivered(-$0) }, "deliver_get": { delivered(-$0) }, "ack": { acked(-$0) },
+            "messages": { held(-$0) }, "messages_unacknowledged": { held(-$0) },
+        ]
+        try look(at: scene(at: 0), pastOf: "clicks", figures)
+        for time in stride(from: secondsBetweenLists, to: 1_200, by: secondsBetweenLists) {
+            tell(try scene(at: time).allReadings(), at: Seconds(time))
+            try #require(alarms.map(\.kind) == [], "after \(time) s")
+        }
     }
 
     @Test("the past of an empty work queue shows that the tasks in its scheduling queue are retries")

@@ -141,6 +141,8 @@ final class Facts {
 
     lazy var suspects = Request.suspects(self)
 
+    lazy var doubts = Doubt.all(self)
+
     lazy var silences = Silence.all(self)
 
     /// The exchanges of each virtual host that show which framework uses it.

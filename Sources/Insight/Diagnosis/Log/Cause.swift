@@ -53,11 +53,15 @@ protocol Rule: Cause {
     static var explains: Set<Problem.Kind> { get }
 
     static func find(in facts: Facts) -> [Finding]
+
+    /// The objects that may have this problem, and of which the broker keeps no samples that would tell.
+    static func doubts(in facts: Facts) -> [Doubt]
 }
 
 extension Rule {
     static var needs: [Source] { [.queues] }
     static var explains: Set<Problem.Kind> { [] }
+    static func doubts(in facts: Facts) -> [Doubt] { [] }
 
     /// - Parameters:
     ///   - lasted: For how long the evidence shows it.

@@ -31,6 +31,8 @@ package enum Gap: Hashable, Sendable, Codable {
     /// So many queues have had messages for as long as they were observed, which is too short to judge their consumers.
     /// Recordings from before version 0.4 do not have their names.
     case observedBriefly(Queues, ids: [QueueID]?)
+    /// These objects look suspicious, and were not observed for long enough to tell whether they have a problem.
+    case undecided([BrokerObject])
     /// So many queues have consumers whose deliveries the broker does not count.
     case deliveriesNotCounted(Queues)
     /// A node has just left or joined, so the counters of so many queues that may drop messages do not add up.
@@ -80,6 +82,7 @@ package enum Gap: Hashable, Sendable, Codable {
         case .otherUsersClients: "clients of other users"
         case .observedBriefly(_, let ids?): (ids.count == 1 ? "queue " : "queues ") + ids.map(\.name).listed
         case .suspectsUnread(let queues), .observedBriefly(let queues, nil): queues.words
+        case .undecided(let objects): objects.map { "\($0.type.rawValue) \($0.title)" }.listed
         case .deliveriesNotCounted(let queues), .countersUnsettled(let queues): "losses in \(queues.words)"
         case .directReplies: "unroutable messages of the default exchange"
         case .shovelTargetsUnknown(let ids):
@@ -104,6 +107,7 @@ package enum Gap: Hashable, Sendable, Codable {
         case .otherUsersClients: "the user lacks the monitoring tag"
         case .suspectsUnread: "the history is still being read"
         case .observedBriefly: "observed too briefly to judge whether the messages are being finished"
+        case .undecided: "observed too briefly to rule out a problem"
         case .countersUnsettled: "a node has just left or joined, so their counters do not add up yet"
         case .deliveriesNotCounted: "the broker does not report deliveries over AMQP 1.0 and MQTT, or to a local shovel"
         }
@@ -112,6 +116,8 @@ package enum Gap: Hashable, Sendable, Codable {
     /// Its part in one virtual host; nil if it has none there.
     func narrowed(to vhost: String) -> Gap? {
         switch self {
+        case .undecided(let objects):
+            objects.contains { $0.belongs(to: vhost) } ? .undecided(objects.filter { $0.belongs(to: vhost) }) : nil
         case .closedVhosts(let names): names.contains { $0 === vhost } ? .closedVhosts([vhost]) : nil
         case .directReplies(let names): names.contains { $0 === vhost } ? self : nil
         case .shovelTargetsUnknown(let ids):
@@ -152,7 +158,10 @@ package enum Gap: Hashable, Sendable, Codable {
         if observed.broker?.seesAllClients == false { gaps.append(.otherUsersClients) }
         let unread = facts.suspects.filter { $0.isFirst && $0.isUrgent }
         if !unread.isEmpty { gaps.append(.suspectsUnread(Queues(unread.map(\.id)))) }
-        if facts.clientQuestions.contains(where: \.isUrgent) { gaps.append(.clientsUnread) }
+        let awaitsList = facts.doubts.contains { $0.awaitsSecondReading(observed) }
+        if awaitsList || facts.clientQuestions.contains(where: \.isUrgent) { gaps.append(.clientsUnread) }
+        let undecided = Set(facts.doubts.map(\.subject)).subtracting(facts.troubled)
+        if !undecided.isEmpty { gaps.append(.undecided(undecided.sorted { $0.id < $1.id })) }
         let young = facts.queues.filter(\.isObservedTooBriefly).map(\.id)
         if !young.isEmpty { gaps.append(.observedBriefly(Queues(young), ids: young)) }
         let mayDrop = facts.queues.filter { $0.rules.messageTTL != nil || $0.reachedLimit != nil }
@@ -167,6 +176,13 @@ package enum Gap: Hashable, Sendable, Codable {
             gaps.append(.directReplies(vhosts: facts.vhostsWithReplies.map(\.wrappedValue).sorted()))
         }
         return gaps
+    }
+}
+
+extension BrokerObject {
+    /// An object without a virtual host, such as a user, belongs to all of them.
+    fileprivate func belongs(to name: String) -> Bool {
+        type == .vhost ? self.name === name : vhost.isEmpty || vhost === name
     }
 }
 

@@ -33,8 +33,7 @@ struct Observations: Sendable {
     private(set) var readAt: [Source: Seconds] = [:]
     private(set) var failures: [Source: String] = [:]
     private(set) var overdue: [Source] = []
-    /// The lists for which a ``Request/list(_:)`` has failed. Their last readings are still valid.
-    private(set) var refusedBeforeTurn: Set<Source> = []
+    private var firstReadAt: [Source: Seconds] = [:]
     private(set) var detailFailure: (reason: String, at: Seconds)?
     private(set) var startedAt: Seconds?
 
@@ -76,7 +75,10 @@ struct Observations: Sendable {
 
     mutating func record(_ reading: Reading, at now: Seconds) {
         if let source = reading.source {
-            (readAt[source], failures[source], startedAt) = (now, nil, startedAt ?? now)
+            readAt[source] = now
+            firstReadAt[source] = firstReadAt[source] ?? now
+            failures[source] = nil
+            startedAt = startedAt ?? now
         }
         switch reading {
         case .broker(let traits): broker = traits
@@ -180,13 +182,15 @@ struct Observations: Sendable {
                 resources[name]?.logAskedAt = now
             case .userConnections(let user): turnover[user.exact, default: Turnover()].record([], at: now)
             case .channelCount(let name): connections[name]?.isCountRefused = true
-            case .list(let source): refusedBeforeTurn.insert(source)
             case .links(let name): connections[name]?.askedAt = now
             }
         }
     }
 
     var isScreened: Bool { queues.isScreened }
+
+    /// The time from the first reading of a list to the last; 0 before the second.
+    func timeRead(_ source: Source) -> Seconds { (readAt[source] ?? 0) - (firstReadAt[source] ?? 0) }
 
     /// Whether the first answer for a list is still expected.
     func isAwaited(_ source: Source) -> Bool {

@@ -15,8 +15,6 @@ package enum Request: Hashable, Sendable, Codable {
     case channelCount(connection: String)
     /// The links of an AMQP 1.0 connection.
     case links(connection: String)
-    /// A list before its turn, because a rule cannot decide without another reading.
-    case list(Source)
 
     /// A queue that is worth reading by itself.
     struct Suspect {
@@ -53,7 +51,7 @@ package enum Request: Hashable, Sendable, Codable {
     /// Whether it is asked again and again, to follow a client over time.
     package var isRepeated: Bool {
         switch self {
-        case .queue, .channelPast, .vhostPast, .nodePast, .list: false
+        case .queue, .channelPast, .vhostPast, .nodePast: false
         case .userConnections, .channelCount, .links, .writeAheadLog: true
         }
     }
@@ -81,9 +79,9 @@ package enum Request: Hashable, Sendable, Codable {
     }
 
     static func aboutClients(_ facts: Facts) -> [ClientQuestion] {
-        guard facts.observed.broker?.isRabbitMQ == true else { return lists(facts) }
+        guard facts.observed.broker?.isRabbitMQ == true else { return [] }
         let pasts = (channels(facts) + vhosts(facts)).map { ClientQuestion(request: $0) }
-        return pasts + lists(facts) + nodes(facts) + links(facts) + channelCounts(facts) + users(facts)
+        return pasts + nodes(facts) + links(facts) + channelCounts(facts) + users(facts)
     }
 
     static func suspects(_ facts: Facts) -> [Suspect] {
@@ -190,13 +188,6 @@ package enum Request: Hashable, Sendable, Codable {
         ChannelLeak.connectionsInDoubt(facts).map {
             ClientQuestion(request: .channelCount(connection: $0.info.name), dueAt: $0.channels.end + lookSpacing)
         }
-    }
-
-    /// The regular reading usually comes first, but on a busy broker it may be minutes away.
-    private static func lists(_ facts: Facts) -> [ClientQuestion] {
-        guard Unroutable.awaitsExchanges(facts), let readAt = facts.observed.readAt[.exchanges] else { return [] }
-        let isRefused = facts.observed.refusedBeforeTurn.contains(.exchanges)
-        return [ClientQuestion(request: .list(.exchanges), dueAt: isRefused ? .infinity : readAt + facts.lag)]
     }
 
     private static func vhosts(_ facts: Facts) -> [Request] {

@@ -148,6 +148,18 @@ extension Timeline<Int> {
         return steps.allSatisfy { $0 > 0 && $0 * Self.growthParts > growth } ? growth : nil
     }
 
+    /// How often it has fallen by more than half from a peak of at least some level.
+    func falls(fromAtLeast level: Int) -> Int {
+        var peak = 0
+        var falls = 0
+        for value in rows.map(\.value) {
+            let hasFallen = value * 2 < peak
+            if hasFallen, peak >= level { falls += 1 }
+            peak = hasFallen ? value : Swift.max(peak, value)
+        }
+        return falls
+    }
+
     /// For how long it has been rising without a pause longer than `gap`.
     func risingFor(gap: Seconds) -> Seconds {
         end - (rows.dropLast().last { $0.until - $0.time > gap }?.until ?? start)

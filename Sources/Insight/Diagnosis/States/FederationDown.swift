@@ -27,6 +27,13 @@ struct FederationDown: Rule {
         }
     }
 
+    /// A link that does not run may just be starting.
+    static func doubts(in facts: Facts) -> [Doubt] {
+        facts.observed.federationLinks.values.filter { $0.ran.last == false }.map {
+            Doubt(subject: BrokerObject(.upstream, $0.info.upstream, in: $0.info.vhost), lists: needs)
+        }
+    }
+
     var summary: String {
         "the federation link of \(resources.listed) is down" + (error.map { ": \($0.prefix { !$0.isNewline })" } ?? "")
     }

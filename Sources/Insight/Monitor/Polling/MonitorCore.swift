@@ -31,6 +31,7 @@ struct MonitorCore: Sendable {
         let demand: Demand
         let broker: Circumstances
         let isEarly: Bool
+        let listsInDoubt: Set<Source>
     }
 
     private(set) var scheduler = Scheduler()
@@ -233,7 +234,9 @@ struct MonitorCore: Sendable {
                 capabilities: capabilities, long: store.longLists,
                 shared: survey == nil ? [] : store.shareableLists(in: demand.page.vhost),
                 counting: store.counting(for: demand), watched: cluster.watched, precautions: cluster.precautions)
-            let new = Basis(demand: demand, broker: broker, isEarly: survey?.isEarly(at: now) == true)
+            let new = Basis(
+                demand: demand, broker: broker, isEarly: survey?.isEarly(at: now) == true,
+                listsInDoubt: survey?.listsInDoubt ?? [])
             if new != exchange(&basis, with: new) {
                 listNeeds = demand.needs(broker)
                 store.follow(listNeeds, shared: broker.shared, demand)

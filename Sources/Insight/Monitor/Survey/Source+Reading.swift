@@ -76,11 +76,8 @@ extension Request {
         {
             return reading
         }
-        switch self {
-        case .queue(let id): return .queue(try await endpoint.queue(vhost: id.vhost, name: id.name), past: nil)
-        case .list(let source): return try await source.read(at: endpoint) ?? source.empty
-        default: return .unanswered(self)
-        }
+        guard case .queue(let id) = self else { return .unanswered(self) }
+        return .queue(try await endpoint.queue(vhost: id.vhost, name: id.name), past: nil)
     }
 
     /// Nil if RabbitMQ has nothing to add to what every broker answers.
@@ -88,7 +85,6 @@ extension Request {
         -> Reading?
     {
         switch self {
-        case .list: return nil
         case .queue(let id):
             let (queue, past) = try await rabbitMQ.queueWithPast(id)
             return .queue(queue, past: past)

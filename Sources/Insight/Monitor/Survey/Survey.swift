@@ -21,7 +21,9 @@ struct Survey: Sendable {
     /// Lists with a shorter interval than this have figures. The others have settings.
     private static let settingsInterval = Duration.seconds(30)
     /// See ``Pace/costFactor``.
-    private static let costFactors = (urgent: PollingLimits.longListCostFactor, figures: 150, settings: 500)
+    private static let costFactors = (
+        inDoubt: 5, urgent: PollingLimits.longListCostFactor, figures: 150, settings: 500
+    )
     /// A timeline ends after two minutes without a value.
     private static let maxFiguresInterval = Duration.seconds(100)
     private static let maxSettingsInterval = Duration.seconds(600)
@@ -61,7 +63,9 @@ struct Survey: Sendable {
 
     func isEarly(at now: Duration) -> Bool { options.isHurried || now < Self.earlyTime }
 
-    /// The lists. They change only with the arguments, and after an ``Answer/absent(_:)``.
+    var listsInDoubt: Set<Source> { diagnosis.listsInDoubt }
+
+    /// The lists. They change only with the arguments, with ``listsInDoubt``, and after an ``Answer/absent(_:)``.
     mutating func listNeeds(_ broker: Circumstances, vhost: String?, isEarly: Bool) -> [Need] {
         let capabilities = broker.capabilities
         tick = max(
@@ -71,7 +75,11 @@ struct Survey: Sendable {
         for source in Source.allCases {
             let pace = pace(of: source, isEarly: isEarly, isEmbedded: capabilities.isEmbedded)
             lists[source] = query(for: source, broker, vhost: vhost).map { ($0, pace) }
-            if let query = lists[source]?.query { needs.append(Need(query: query, priority: .background, pace: pace)) }
+            guard let query = lists[source]?.query else { continue }
+            // A list in doubt is not overdue any sooner.
+            let wanted =
+                listsInDoubt.contains(source) ? Pace(interval: tick, costFactor: Self.costFactors.inDoubt) : pace
+            needs.append(Need(query: query, priority: .background, pace: wanted))
         }
         if capabilities.product == .rabbitMQ, capabilities.user?.has(.monitoring) == false {
             needs.append(Need(query: .alarms, priority: .nodes, pace: Pace(interval: tick)))

@@ -22,9 +22,7 @@ struct StreamDuplicates: Rule {
             guard let record = facts.observed.queues[publisher.queue], let stored = record.latest?.total else {
                 return nil
             }
-            let still =
-                record.screening.map { (facts.observed.readAt[.queues] ?? 0) - $0.changedAt }
-                ?? record.history.map(\.total).unchangedFor
+            let still = stillTime(of: record, facts)
             let earlier = facts.problem(kind, of: .queue(publisher.queue))?.cause as? Self
             let window = min(earlier?.stored == stored ? .infinity : still, confirmed.span)
             guard window >= facts.scaled(resendTime), confirmed.rises(over: min(window, facts.periods.trend)) else {
@@ -36,6 +34,23 @@ struct StreamDuplicates: Rule {
                 perSecond: confirmed.rate(over: window), stored: stored)
             return cause.finding(.critical, .queue(publisher.queue), lasted: window, chart: (.publishes, confirmed))
         }
+    }
+
+    /// The streams that have not grown since the first look, although a named publisher gets confirms.
+    static func doubts(in facts: Facts) -> [Doubt] {
+        facts.observed.streamPublishers.values.compactMap { publisher, confirmed in
+            let mayGetConfirms = confirmed.unchangedFor < facts.lag
+            guard mayGetConfirms, let record = facts.observed.queues[publisher.queue],
+                stillTime(of: record, facts) >= facts.observed.timeRead(.queues)
+            else { return nil }
+            return Doubt(subject: .queue(publisher.queue), lists: needs)
+        }
+    }
+
+    /// For how long a stream has had the same number of messages.
+    private static func stillTime(of stream: QueueRecord, _ facts: Facts) -> Seconds {
+        stream.screening.map { (facts.observed.readAt[.queues] ?? 0) - $0.changedAt }
+            ?? stream.history.map(\.total).unchangedFor
     }
 
     var clients: [Client] { client.map { [$0] } ?? [] }

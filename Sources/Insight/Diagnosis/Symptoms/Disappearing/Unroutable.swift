@@ -52,8 +52,7 @@ struct Unroutable: Rule {
             $0.info.vhost === name && $0.history.last?.published ?? 0 > 0
         }
         // Exchanges must have been seen twice to tell which one it is.
-        let isSecondListDue = awaitsExchanges(facts) && !facts.observed.refusedBeforeTurn.contains(.exchanges)
-        let hasWaited = window > facts.periods.recent && facts.watched > facts.lag && !isSecondListDue
+        let hasWaited = window > facts.periods.recent && facts.watched > facts.lag && !awaitsExchanges(facts)
         let seenOnce = exchanges.filter { $0.history.span == 0 }
         let mayBeOptional = seenOnce.contains { isOptional($0.info, facts) }
         guard seenOnce.isEmpty || hasWaited && !mayBeOptional else { return [] }
@@ -125,12 +124,17 @@ struct Unroutable: Rule {
         return droppedBefore <= intended + toleratedMessages
     }
 
-    /// Whether messages are unroutable, and only a second list of the exchanges can tell where.
-    static func awaitsExchanges(_ facts: Facts) -> Bool {
-        guard facts.has(.exchanges), facts.observed.exchanges.values.lazy.map(\.history.span).max() == 0 else {
-            return false
+    /// The broker keeps samples of a vhost's unroutable messages, but only a second list of the exchanges tells where they are.
+    static func doubts(in facts: Facts) -> [Doubt] {
+        guard awaitsExchanges(facts) else { return [] }
+        let losing = facts.observed.vhosts.values.filter {
+            $0.history.map(\.unroutable).change(over: facts.patience) > 0
         }
-        return facts.observed.vhosts.values.contains { $0.history.map(\.unroutable).change(over: facts.patience) > 0 }
+        return losing.map { Doubt(subject: BrokerObject(.vhost, $0.info.name), lists: [.exchanges]) }
+    }
+
+    private static func awaitsExchanges(_ facts: Facts) -> Bool {
+        facts.has(.exchanges) && facts.observed.timeRead(.exchanges) == 0
     }
 
     /// Whether it loses nothing that matters by routing a message to no queue. The two plugins keep such messages.

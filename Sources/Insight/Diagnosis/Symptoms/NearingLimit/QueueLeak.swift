@@ -26,7 +26,7 @@ struct QueueLeak: Rule {
             guard let count = counts.last, count >= minQueues else { return nil }
             let subject = BrokerObject.queue(family)
             let rate = facts.leakRate(of: counts)
-            let isRandom = found.members.first.flatMap { NamePattern($0.name)?.isRandom } == true
+            let isRandom = found.hasRandomNames
             let mayBeAbandoned =
                 isRandom
                 && found.members.count { facts.observed.queues.consumerCount(of: $0) ?? 0 == 0 } >= minAbandoned
@@ -66,6 +66,17 @@ struct QueueLeak: Rule {
         }
     }
 
+    /// The large families that have only grown so far. At the first look, those with random names may do so.
+    static func doubts(in facts: Facts) -> [Doubt] {
+        facts.observed.queues.families.compactMap { family, found in
+            let counts = found.sizes
+            guard counts.last ?? 0 >= minQueues, counts.notFallenFor >= counts.span, counts.unchangedFor < facts.lag
+            else { return nil }
+            guard counts.rows.count > 1 || found.hasRandomNames else { return nil }
+            return Doubt(subject: .queue(family), lists: needs)
+        }
+    }
+
     var clients: [Client] { client.map { [$0] } ?? [] }
     var size: Double { perSecond }
 
@@ -89,4 +100,8 @@ struct QueueLeak: Rule {
             Remedy("Set \"expires\" for \(pattern) with a policy, so that unused ones are deleted."),
         ]
     }
+}
+
+extension QueueTable.Family {
+    fileprivate var hasRandomNames: Bool { members.first.flatMap { NamePattern($0.name)?.isRandom } == true }
 }

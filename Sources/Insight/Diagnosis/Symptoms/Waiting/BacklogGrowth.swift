@@ -61,6 +61,8 @@ struct UnackedSurplus: Sendable {
     private static let minGrowth = 10
     /// Messages in flight grow with the traffic (Little's law). Consumers may hold what they acknowledge in this time.
     private static let minHoldTime: Seconds = 1
+    /// Consumers that have held about as many messages so often, and have then finished them, work in batches.
+    private static let minBatches = 3
 
     /// For how long they have held messages.
     let seconds: Seconds
@@ -81,6 +83,9 @@ struct UnackedSurplus: Sendable {
         guard let period = grown ?? (lasts ? periods.trend : nil),
             Double(queue.latest.unacked) > Self.minHoldTime * queue.settled.rate(over: period)
         else { return nil }
+        // The samples of a batch's sawtooth can rise for minutes, if they are about one cycle apart.
+        let comparableLevel = Int(Double(queue.latest.unacked) / Habit.burstMargin)
+        guard unacked.falls(fromAtLeast: comparableLevel) < Self.minBatches else { return nil }
         self.period = period
         seconds = unacked.duration { $0 > 0 }
     }

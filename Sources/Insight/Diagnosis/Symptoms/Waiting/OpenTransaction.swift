@@ -17,8 +17,7 @@ struct OpenTransaction: Rule {
             guard let channel = facts.observed.channels[name], let client = facts.client(of: channel.info),
                 facts.hasCounters
             else { return nil }
-            // RabbitMQ counts publishes and acknowledgements when they are committed.
-            let watched = min(counts.notFallenFor, channel.history.map { $0.published + $0.settled }.unchangedFor)
+            let watched = openTime(counts, of: channel)
             // One that grows steadily is as old as it took to grow to this size.
             let age =
                 watched >= facts.lag && counts.growth(over: watched) != nil
@@ -32,6 +31,25 @@ struct OpenTransaction: Rule {
             )
             .finding(.warning, client.object, lasted: watched, chart: (.uncommitted, counts))
         }
+    }
+
+    /// The transactions that have been open ever since their channels were first listed.
+    static func doubts(in facts: Facts) -> [Doubt] {
+        guard facts.hasCounters else { return [] }
+        return facts.observed.uncommitted.compactMap { name, counts in
+            guard let channel = facts.observed.channels[name], let client = facts.client(of: channel.info) else {
+                return nil
+            }
+            let wasOpenAtFirstLook = counts.span >= facts.observed.timeRead(.channels)
+            guard wasOpenAtFirstLook, openTime(counts, of: channel) >= counts.span else { return nil }
+            return Doubt(subject: client.object, lists: needs)
+        }
+    }
+
+    /// For how long nothing was committed. RabbitMQ counts publishes and acknowledgements when they are committed.
+    private static func openTime(_ uncommitted: Timeline<Int>, of channel: Observations.Tracked<ChannelInfo>) -> Seconds
+    {
+        min(uncommitted.notFallenFor, channel.history.map { $0.published + $0.settled }.unchangedFor)
     }
 
     var clients: [Client] { [client] }

@@ -1,0 +1,19 @@
+/// An object that looks suspicious to a rule, which needs more readings of some lists to decide.
+///
+/// On a busy broker a list may be read only once a minute. A list in doubt is read more often, a check waits for its second
+/// reading, and an object that is still in doubt at the end is named as not checked.
+struct Doubt {
+    let subject: BrokerObject
+    let lists: [Source]
+
+    /// Only a diagnosis that has just begun has doubts. Later, it has watched every object since before its trouble began.
+    static func all(_ facts: Facts) -> [Doubt] {
+        guard facts.watched < facts.periods.trend else { return [] }
+        return Problem.Kind.allCases.filter(facts.canApply).flatMap { kind in
+            kind.rule.doubts(in: facts).filter { $0.lists.allSatisfy(facts.has) && !facts.isOpen(kind, $0.subject) }
+        }
+    }
+
+    /// Whether one of its lists has been read only once, so that nothing is known of how it changes.
+    func awaitsSecondReading(_ observed: Observations) -> Bool { lists.contains { observed.timeRead($0) == 0 } }
+}
