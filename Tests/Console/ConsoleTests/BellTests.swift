@@ -128,16 +128,22 @@ import Testing
             "sh", "-c", #"printf '%s|' "$WARREN_CONTEXTS" "$WARREN_PROBLEMS" "$WARREN_SUMMARY" "$0"; cat"#, "$HOME",
         ]
         let notice = try #require(watcher.pass(15).first)
-        var command = try #require(notice.command(notify))
+        /// Other tests may keep all threads busy for longer than the command's usual limit.
+        func patientCommand() throws -> UserCommand {
+            var command = try #require(notice.command(notify))
+            command.limit = .seconds(600)
+            return command
+        }
+        var command = try patientCommand()
         command.isOutputKept = true
         let output = String(decoding: try await command.run(), as: UTF8.self)
         #expect(output == "production|1|\(notice.summary)|$HOME|\(notice.summary)\n")
         #expect(notice.summary.contains("$(id)") && !notice.summary.contains { $0 == "\u{1B}" || $0 == "\n" })
         notify.command = ["printenv", "PATH"]
-        let showing = try #require(notice.command(notify))
+        let showing = try patientCommand()
         _ = try await showing.run()
         notify.secretVariables.insert("PATH")
-        let hiding = try #require(notice.command(notify))
+        let hiding = try patientCommand()
         await #expect(throws: UserCommand.Failure(reason: "ended with status 1")) { try await hiding.run() }
     }
 }
