@@ -39,12 +39,12 @@ struct ClientIDClash: Rule {
         }
     }
 
-    /// The clients that have just connected: at the first look, or for the second time since then.
+    /// The clients that had just connected at the last look, if that was the first look or their second connection.
     static func doubts(in facts: Facts) -> [Doubt] {
         let isFirstLook = facts.observed.timeRead(.connections) < facts.lag
         return facts.observed.devices.values.compactMap { info, connectedAt in
             guard isFirstLook || connectedAt.rows.count > 1, let last = connectedAt.last else { return nil }
-            let age = facts.wallClock + facts.now - Seconds(milliseconds: last)
+            let age = facts.wallClock + (facts.observed.readAt[.connections] ?? facts.now) - Seconds(milliseconds: last)
             let user = BrokerObject(.user, info.user ?? "")
             guard age < facts.periods.recent, !facts.isOpen(kind, user) else { return nil }
             return Doubt(subject: Client(info).object, lists: needs)
