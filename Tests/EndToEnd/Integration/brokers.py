@@ -254,6 +254,10 @@ class RabbitMQ(Server):
         self.process.wait(PATIENCE)
 
     def node_name(self, node):
+        if len(self.pids) == 1:
+            return "warrentest@localhost"
+        if "--long-names" in self.command:
+            return f"rabbit@orders-mq-server-{node + 1}.orders-mq-nodes.payments-prod"
         return f"rabbit{node + 1}@localhost"
 
     def hurt(self, node, fault):

@@ -1,7 +1,7 @@
 """Runs a throw-away RabbitMQ, or a cluster of several nodes, until standard input closes.
 
     rabbitmq.py [--release VERSION[,…]] [--nodes N] [--plugins NAME,…] [--amqp-port P] [--http-port H] [--data DIR]
-                [--config LINE]…
+                [--config LINE]… [--long-names]
 
 Prints the line that `warren serve` prints as well, and more: `ready amqp=HOST:PORT[,…] http=HOST:PORT[,…]
 prometheus=HOST:PORT[,…] pids=PID[,…]`, prometheus with the plugin `rabbitmq_prometheus` alone. Everything is its own: node names, ports, epmd, cookie and
@@ -14,7 +14,7 @@ Only as many brokers start at once as the machine has cores, also across program
 The versions are those of rabbitmq_release.py. Several make a cluster in the middle of an upgrade, one for each node, the
 oldest first.
 
-The nodes of a cluster are named rabbit1@localhost and so on. They may be killed, and this one does it too: the line
+The nodes of a cluster are named rabbit1@localhost and so on, or with `--long-names` as on Kubernetes. They may be killed, and this one does it too: the line
 `kill 2` on standard input kills the second node's processes (answer: `killed 2`), `start 2` starts it again with its
 data on its ports (answer, once it accepts connections: `started 2 pid=PID`). `empty 2` starts it without its data and
 without peer discovery, and `upgrade 2` with the last of the releases, which may be one more than the nodes. The other commands are the keys of CALLS, such as `drain 2`; their answer is `done 2`.
@@ -33,6 +33,7 @@ import tempfile
 import time
 import urllib.request
 
+import port_mapper
 import rabbitmq_release
 
 START_SECONDS = 300
@@ -40,7 +41,9 @@ ANSWER_SECONDS = 30
 POLL_SECONDS = 0.1
 ATTEMPTS = 3
 RESERVED = []
-# Erlang expressions about the node N.
+# As RabbitMQ's operator for Kubernetes names a pod: POD.SERVICE.NAMESPACE.
+LONG_HOST = "orders-mq-server-{}.orders-mq-nodes.payments-prod"
+# Erlang expressions about the node N. First is the first node.
 CALLS = {
     "drain": "rpc:call(N, rabbit_maintenance, drain, [])",
     "revive": "rpc:call(N, rabbit_maintenance, revive, [])",
@@ -48,9 +51,11 @@ CALLS = {
     "clear": "rpc:call(N, vm_memory_monitor, set_vm_memory_high_watermark, [0.6])",
     "stop-app": "rpc:call(N, rabbit, stop, [])",
     "start-app": "rpc:call(N, rabbit, start, [])",
-    "forget": "rpc:call(rabbit1@localhost, rabbit_db_cluster, forget_member, [N, false])",
-    "join": "rpc:call(N, rabbit_db_cluster, join, [rabbit1@localhost, disc])",
-    "grow": "begin rpc:call(rabbit1@localhost, rabbit_quorum_queue, grow, [N, <<>>, <<>>, all]), ok end",
+    "stall": "lists:foreach(fun({_, P, _, _}) -> sys:suspend(P) end, supervisor:which_children({osiris_server_sup, N}))",
+    "unstall": "lists:foreach(fun({_, P, _, _}) -> sys:resume(P) end, supervisor:which_children({osiris_server_sup, N}))",
+    "forget": "rpc:call(First, rabbit_db_cluster, forget_member, [N, false])",
+    "join": "rpc:call(N, rabbit_db_cluster, join, [First, disc])",
+    "grow": "begin rpc:call(First, rabbit_quorum_queue, grow, [N, <<>>, <<>>, all]), ok end",
 }
 
 
@@ -217,6 +222,8 @@ class Node:
             RABBITMQ_BASE=self.folder,
             # The name stays with the folder: the server keeps its data under it.
             RABBITMQ_NODENAME=self.name,
+            RABBITMQ_USE_LONGNAME=str(is_long(self.name)).lower(),
+            ERL_INETRC=os.path.join(home, "inetrc"),
             RABBITMQ_DIST_PORT=str(self.dist_port),
             RABBITMQ_CONF_ENV_FILE="/dev/null",
             RABBITMQ_CONFIG_FILE=self.inside("rabbitmq"),
@@ -240,6 +247,10 @@ class Node:
     def kill(self):
         kill_tree(self.process)
         self.process = None
+
+
+def is_long(node_name):
+    return "." in node_name
 
 
 def programs(home, release):
@@ -277,21 +288,25 @@ class Cluster:
         if arguments.nodes == 1:
             self.nodes = [Node(releases[0], plugins, "warrentest@localhost", data, ports[0], ports[1])]
         else:
+            name = f"rabbit@{LONG_HOST}" if arguments.long_names else "rabbit{}@localhost"
             self.nodes = [
-                Node(releases[n], plugins, f"rabbit{n + 1}@localhost", os.path.join(data, f"node{n + 1}"), ports[n],
+                Node(releases[n], plugins, name.format(n + 1), os.path.join(data, f"node{n + 1}"), ports[n],
                      ports[arguments.nodes + n])
                 for n in range(arguments.nodes)]
         for node in self.nodes:
             node.config = arguments.config
+        self.addresses = {node: f"127.0.1.{number}" for number, node in enumerate(self.nodes, 1) if is_long(node.name)}
+        # Erlang's own table of hosts, so that the long names need no entry in /etc/hosts.
+        with open(os.path.join(data, "inetrc"), "w") as file:
+            for node, address in self.addresses.items():
+                file.write(f'{{host, {{{address.replace(".", ",")}}}, ["{node.name.partition("@")[2]}"]}}.\n')
+            file.write("{lookup, [file, native]}.\n" if self.addresses else "")
+        self.mappers = []
         self.epmd_port = free_ports(1)[0]
         self.epmd = None
 
     def start(self, holder):
-        # Nodes that find each other with the same cookie; the first to start would make it in this folder.
-        with open(os.path.join(self.home, "console.log"), "ab") as log:
-            self.epmd = subprocess.Popen(
-                [f"{self.programs}/epmd", "-port", str(self.epmd_port), "-address", "127.0.0.1"], stdin=subprocess.DEVNULL, stdout=log,
-                stderr=log, start_new_session=True, env={**os.environ, "HOME": self.home})
+        self.start_port_mapper()
         # The first begins alone; the others, at the same time, find it and join. RabbitMQ 4 waits for every peer it is
         # told of, so each is told of the first and itself.
         self.begin(self.nodes[0])
@@ -300,6 +315,16 @@ class Cluster:
             self.begin(node)
         for node in self.nodes[1:]:
             node.wait(holder)
+
+    def start_port_mapper(self):
+        if self.addresses:
+            ports = {(address, node.name.partition("@")[0]): node.dist_port for node, address in self.addresses.items()}
+            self.mappers = port_mapper.serve(self.epmd_port, ports)
+            return
+        with open(os.path.join(self.home, "console.log"), "ab") as log:
+            self.epmd = subprocess.Popen(
+                [f"{self.programs}/epmd", "-port", str(self.epmd_port), "-address", "127.0.0.1"], stdin=subprocess.DEVNULL, stdout=log,
+                stderr=log, start_new_session=True, env={**os.environ, "HOME": self.home})
 
     def begin(self, node):
         peers = [self.nodes[0].name, node.name] if len(self.nodes) > 1 else []
@@ -329,11 +354,7 @@ class Cluster:
                     node.start(self.home, self.epmd_port, [])
                     starting[number] = node
                 else:
-                    subprocess.run(
-                        [f"{self.programs}/erl", "-noshell", "-hidden", "-sname", "order@localhost", "-eval",
-                         f"N = '{node.name}', ok = {CALLS[verb]}, halt()."],
-                        env={**os.environ, "HOME": self.home, "ERL_EPMD_PORT": str(self.epmd_port)}, cwd=self.home,
-                        stdin=subprocess.DEVNULL, stdout=sys.stderr, check=True)
+                    self.call(node, CALLS[verb])
                     print(f"done {number}", flush=True)
             holder.commands.clear()
             for number, node in list(starting.items()):
@@ -341,6 +362,14 @@ class Cluster:
                     del starting[number]
                     print(f"started {number} pid={node.pid}", flush=True)
             holder.pause()
+
+    def call(self, node, expression):
+        name = ["-name", "order@127.0.0.1"] if is_long(node.name) else ["-sname", "order@localhost"]
+        environment = {"HOME": self.home, "ERL_EPMD_PORT": str(self.epmd_port), "ERL_INETRC": os.path.join(self.home, "inetrc")}
+        subprocess.run(
+            [f"{self.programs}/erl", "-noshell", "-hidden", *name, "-eval",
+             f"N = '{node.name}', First = '{self.nodes[0].name}', ok = {expression}, halt()."],
+            env={**os.environ, **environment}, cwd=self.home, stdin=subprocess.DEVNULL, stdout=sys.stderr, check=True)
 
     def ready(self):
         def each(port):
@@ -355,6 +384,9 @@ class Cluster:
         for node in self.nodes:
             node.kill()
         kill_tree(self.epmd)
+        for mapper in self.mappers:
+            mapper.shutdown()
+            mapper.server_close()
 
 
 def started(arguments, data, holder):
@@ -387,6 +419,7 @@ def main():
     parser.add_argument("--amqp-port", type=int, default=0)
     parser.add_argument("--http-port", type=int, default=0)
     parser.add_argument("--data")
+    parser.add_argument("--long-names", action="store_true")
     arguments = parser.parse_args()
 
     def stop(signal_number, frame):
