@@ -204,7 +204,12 @@ let tests: [Target] = [
             "ManagementModel", "TestSupport",
         ]),
     test("Insight/DiagnosisTests", ["Diagnosis", "ManagementModel", "Recording"], exclude: ["Recordings"]),
-    test("Insight/MonitorTests", ["Basics", "Diagnosis", "DrillModel", "ManagementModel", "Monitor", "TestSupport"]),
+    test(
+        "Insight/MonitorTests",
+        [
+            "Basics", "ConsoleApp", "ConsoleKit", "Diagnosis", "DrillModel", "ManagementModel", "Monitor", "Recording",
+            "Reports", "Terminal", "TestSupport",
+        ]),
     test(
         "Lab/DrillsTests",
         [

@@ -32,6 +32,9 @@ struct CheckCommand: AsyncParsableCommand {
             or their \
             alarms could not be read (unreachable, not permitted), and 69 if --timeout has run out; \
             otherwise 0.
+
+            With --safe-to-stop or --caught-up, it answers that question instead, for all virtual hosts, and exits with 0 only \
+            for yes. A no, a wait and an unknown are 1.
             """)
 
     private static let seconds = 0...3_600
@@ -47,6 +50,8 @@ struct CheckCommand: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Exit with 1 on problems of this level or higher.", valueName: "level"))
     var failOn = Level.warning
 
+    @OptionGroup(title: "Restarting a node") var gate: GateOptions
+
     @Option(help: "Format of the result.")
     var format = Format.text
 
@@ -56,12 +61,14 @@ struct CheckCommand: AsyncParsableCommand {
     var readings: String?
 
     func validate() throws {
-        for (option, value) in [("--for", time), ("--timeout", timeout)] where !Self.seconds.contains(value) {
+        for (option, value) in [("--for", time), ("--timeout", timeout), ("--wait", gate.wait ?? 0)]
+        where !Self.seconds.contains(value) {
             throw ValidationError("\(option): use 0 to \(Self.seconds.upperBound) seconds")
         }
     }
 
     func run() async throws {
+        if let (question, node) = gate.question { return try await answer(question, about: node) }
         var endpoint: String?
         let check: Check
         do {
@@ -81,6 +88,34 @@ struct CheckCommand: AsyncParsableCommand {
         }
         if let error = check.failure { throw error.failure }
         if let delay = check.delay { throw Failure(delay, .unavailable) }
+    }
+
+    private func answer(_ question: NodeGate.Question, about node: String) async throws {
+        let times = NodeGate.Times(
+            observation: .seconds(question == .safeToStop ? time : 0), wait: .seconds(gate.wait ?? 0),
+            timeout: .seconds(timeout))
+        let result: NodeGate
+        do {
+            result = try await remote.orLocalBroker(adding: addresses).withTarget { target in
+                let progress = ProgressLine()
+                defer { progress.end() }
+                do {
+                    return try await NodeGate.observe(
+                        question, node: node, accepting: gate.accept, at: target.endpoints, times: times
+                    ) {
+                        if progress.redraws { progress.show($0) }
+                    }
+                } catch EndpointError.notFound(let what) {
+                    throw Failure("there is no \(what)", .usage)
+                }
+            }
+        } catch {
+            if format == .json { print(try NodeGate.document(node: node, error: "\(error)").printableJSON()) }
+            throw error
+        }
+        print(
+            format == .text ? result.lines.map(\.visible).joined(separator: "\n") : try result.document.printableJSON())
+        guard result.isYes else { throw ExitCode(ExitStatus.no.rawValue) }
     }
 
     private func observe(_ target: RemoteTarget) async throws -> Check {

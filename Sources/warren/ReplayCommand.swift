@@ -1,5 +1,6 @@
 import ArgumentParser
 import WarrenConsoleApp
+import WarrenManagementModel
 import WarrenRecording
 import WarrenReports
 import WarrenTerminal
@@ -11,7 +12,18 @@ struct ReplayCommand: AsyncParsableCommand, ConsoleHost {
 
     @Argument(help: "A file written by 'warren record', --record or ctrl-w.", completion: .file()) var file: String
     @Flag(help: "Print the incident as Markdown. The default without a terminal.") var report = false
+    @Option(
+        help: ArgumentHelp("Begin the report at this time of day, such as 14:02 or 14:02:10.", valueName: "time"),
+        transform: secondsOfDay)
+    var since: Int?
+    @Option(help: ArgumentHelp("End the report at this time of day.", valueName: "time"), transform: secondsOfDay)
+    var until: Int?
     @OptionGroup var display: DisplayOptions
+
+    private static func secondsOfDay(_ text: String) throws -> Int {
+        guard let seconds = LocalClock.secondsOfDay(text) else { throw ValidationError("use HH:MM or HH:MM:SS") }
+        return seconds
+    }
 
     func run() async throws {
         if display.record != nil { throw Failure("--record is for a broker, not for a replay", .usage) }
@@ -21,8 +33,12 @@ struct ReplayCommand: AsyncParsableCommand, ConsoleHost {
                 throw Failure(error.description, .ioError)
             }
         }
-        guard Screen.isAvailable, !report else {
-            return print(recording.report(utcOffset: settings.utcOffset))
+        guard Screen.isAvailable, !report, since == nil, until == nil else {
+            do throws(RecordingError) {
+                return print(try recording.report(utcOffset: settings.utcOffset, since: since, until: until))
+            } catch {
+                throw Failure(error.description, .usage)
+            }
         }
         try await ConsoleSession.onScreen { try recording.replay(settings: settings) }
     }

@@ -40,6 +40,8 @@ package protocol PanelContext: Sendable {
     var panel: PanelID { get }
     var panelType: any Panel.Type { get }
     var panelSize: Size { get }
+    /// How many rows the panel has given up to status lines for the moment.
+    var coveredRows: Int { get }
     /// The panel that was open before this one.
     var lastPanel: PanelID? { get }
     /// What the terminal can draw besides letters.

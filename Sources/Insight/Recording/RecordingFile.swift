@@ -8,6 +8,8 @@ import WarrenPOSIX
 package struct RecordingError: Error, CustomStringConvertible {
     /// A sentence without its full stop.
     package let description: String
+
+    package init(description: String) { self.description = description }
 }
 
 /// Writes a recording: JSON lines in a gzip file of mode 0600. Each line is flushed, so that a file that is cut off can be

@@ -72,6 +72,7 @@ struct RecordingLine: Codable {
     var sides: [[String]]?
     var signals: [NodeSignal]?
     var probe: ProbeReading?
+    var aftermath: Aftermath?
     var timeline: ClusterTimeline?
     var precision: Double?
     var events: [LoggedEvent]?
@@ -110,6 +111,7 @@ struct RecordingEncoder {
         }
         (line.probe, line.depthsAt) = (changed(\.probe) ?? nil, state.depthsReadAt?.wholeMilliseconds)
         (line.timeline, line.precision) = (moment.timeline, changed(\.clusterLog.precision))
+        line.aftermath = changed(\.aftermath)
         addQueues(of: moment, to: &line)
         // The more problems there are, the less often their figures are written.
         let (count, revision) = (state.problems.open.count, state.problems.revision)
@@ -185,6 +187,7 @@ struct RecordingDecoder {
             ?? (hasProblems ? state.problems : ProblemLog(nodes: state.nodes.value ?? [], at: state.time / .seconds(1)))
         if let wiring = line.wiring { state.wiring = wiring.sample }
         state.probe = line.probe ?? state.probe
+        state.aftermath = line.aftermath ?? state.aftermath
         let nodes = line.cluster ?? state.cluster.nodes
         state.clusterLog.cluster = line.network ?? state.cluster
         state.clusterLog.cluster.nodes = nodes

@@ -99,6 +99,19 @@ package enum FailoverWords {
 }
 
 extension Cluster {
+    /// How many nodes serve; "?" if the state of one is not known.
+    package var servingCount: String { hasUnknownNodes ? "?" : "\(nodes.count(where: \.isServing))" }
+
+    /// Several nodes that do not run, in few words: "2 nodes down", "2 nodes cut off", "no majority". Nil unless there are several.
+    package var absentNodes: String? {
+        let absent = nodes.filter { $0.state != .running && $0.state != .unknown }
+        guard absent.count > 1 else { return nil }
+        guard !lacksMajority else { return "no majority" }
+        let states = Set(absent.map { $0.state == .crashed ? .down : $0.state })
+        let word = states.count == 1 ? states.first.map { $0 == .minority ? "in a minority" : $0.rawValue } : nil
+        return "\(absent.count) nodes \(word ?? "out of service")"
+    }
+
     /// The sides of a partition: "mq-1 | mq-2 mq-3". Nil without one.
     package var partition: String? {
         sides.isEmpty ? nil : sides.map { $0.joined(separator: " ") }.joined(separator: " | ")

@@ -4,68 +4,116 @@ import WarrenDiagnosis
 import WarrenDrillModel
 import WarrenManagementModel
 import WarrenMonitor
-import WarrenRecording
+package import WarrenRecording
 
 extension Recording {
     /// The incident as Markdown: outages, messages, timeline, peaks, and what was not measured.
-    /// - Parameter utcOffset: How far the reader's clock is ahead of UTC.
-    package func report(utcOffset: Duration) -> String {
-        Report(recording: self, offset: utcOffset, last: past.state(at: past.moments.count - 1))
-            .text
+    ///
+    /// - Parameters:
+    ///   - utcOffset: How far the reader's clock is ahead of UTC.
+    ///   - since: The time of day at which the report begins, in seconds since midnight. An outage that reaches into the time of
+    ///     the report is given in full.
+    ///   - until: The time of day at which it ends.
+    /// - Throws: If nothing was recorded between those times.
+    package func report(utcOffset: Duration, since: Int? = nil, until: Int? = nil) throws(RecordingError) -> String {
+        let clock = LocalClock(offset: utcOffset)
+        let times = past.moments.map(\.wallClock)
+        let (first, last) = (times.first ?? 0, times.last ?? 0)
+        let start = since.map { clock.moment(showing: $0, near: (first + last) / 2) } ?? -.infinity
+        let end = until.map { clock.moment(showing: $0, near: (first + last) / 2) } ?? .infinity
+        guard let from = times.firstIndex(where: { $0 >= start }), let to = times.lastIndex(where: { $0 <= end }),
+            from <= to
+        else {
+            throw RecordingError(
+                description:
+                    "nothing was recorded in that time; the recording is from \(clock.time(first)) to \(clock.time(last))"
+            )
+        }
+        let state = past.state(at: to)
+        return Report(
+            recording: self, offset: utcOffset, times: start...max(start, end), moments: Array(past.moments[from...to]),
+            last: state,
+            shortNames: ShortNames(state.cluster.nodes.map(\.name))
+        ).text
     }
+}
+
+extension Moment {
+    /// Seconds since 1970.
+    fileprivate var wallClock: Double { state.wallClock + state.time / .seconds(1) }
 }
 
 private struct Report {
     let recording: Recording
     let offset: Duration
-
+    /// What the reader has asked for, in seconds since 1970, and the moments in that time.
+    let times: ClosedRange<Double>
+    let moments: [Moment]
     let last: MonitorState
+    let shortNames: ShortNames
 
-    private var moments: [Moment] { recording.past.moments }
     private var log: ClusterLog { last.clusterLog }
     private var clients: ClusterTimeline.Clients? { last.probe?.counts ?? log.clients }
 
+    private var events: [LoggedEvent] { recording.events.filter { times.contains($0.time) } }
+    private var unobserved: [ClusterLog.Period] { log.unobserved.filter(isInTime) }
+
+    private func isInTime(_ period: ClusterLog.Period) -> Bool { isInTime(until: period.end?.at ?? log.now) }
+    private func isInTime(until end: Double) -> Bool { log.wallClock(at: end) >= times.lowerBound }
+
     var text: String {
         // The first answers may have taken long.
-        let start = min(
-            last.wallClock + moments[0].state.time / .seconds(1),
-            log.isPolled ? log.events.first.map { log.wallClock(at: $0.at) } ?? .infinity : .infinity)
+        let firstEvent = log.isPolled ? log.events.first.map { log.wallClock(at: $0.at) } : nil
+        let start = max(times.lowerBound, min(moments[0].wallClock, firstEvent ?? .infinity))
         let end = last.wallClock + last.time / .seconds(1)
         let day = Date(timeIntervalSince1970: start + offset / .seconds(1)).formatted(.iso8601.year().month().day())
         let zone = offset == .zero ? "UTC" : "UTC\(offset < .zero ? "" : "+")\((offset / .seconds(3_600)).formatted())"
-        let timeline = recording.events.filter { !$0.subject.hasPrefix(ProbeReading.prefix) }.sorted {
+        let timeline = events.filter { !$0.subject.hasPrefix(ProbeReading.prefix) }.sorted {
             $0.time < $1.time
         }.map { [clock($0.time), $0.subject, $0.text] }
         let (nodes, queues) = (nodes, queues)
         let scope =
             "\(last.capabilities?.productTitle ?? "The broker") was watched on \(day) from \(clock(start)) to \(clock(end)) \(zone)."
+        let legend = log.nodes.prefix(shortNames.isPreferred ? 1 : 0).first.map {
+            "Nodes have short names here: \(escaped($0.name)) is \(escaped($0.name, isWhole: true))."
+        }
+        let lead = longestOutage(nodes, queues).map { [$0] } ?? []
         return [
             "# Incident on \(escaped(recording.broker))",
-            ([scope] + summary(nodes, queues)).map { "- " + escaped($0) }.joined(separator: "\n"),
-            "## Nodes",
+            (lead + summary(nodes, queues) + [scope]).map { "- " + escaped($0) }.joined(separator: "\n"),
+            "## Nodes", legend,
             table(
                 ["Node", "State", "From", "For", "Evidence"],
                 nodes.map { [$0.node, $0.state, $0.from, $0.length, $0.evidence] }),
             "## Queues",
             table(
-                ["Queue", "Failure", "Without a leader or node", "Without confirms"], queues,
+                ["Queue", "Failure", "Without a leader or node", "Without confirms"], queues.map(\.cells),
                 otherwise: log.queues.isEmpty
                     ? "Not known: no queue was watched." : "No watched queue was seen to fail."),
             "## Messages", messages,
             "## Timeline", table(["Time", "Subject", "What happened"], timeline),
             "## Peaks", table(["Metric", "Peak", "At"], peaks),
             "## Not measured", gaps.map { "- " + $0 }.joined(separator: "\n"),
-        ].joined(separator: "\n\n")
+        ].compactMap { $0 }.joined(separator: "\n\n")
     }
 
-    /// At most four lines, for a ticket.
-    private func summary(_ nodes: [Absence], _ queues: [[String]]) -> [String] {
-        let unseen = log.unobserved.reduce(0) { $0 + $1.least }
+    /// The longest outage that clients have felt. Nil if there was none, or if an unseen restart was longer: then the summary
+    /// begins with the longest absence of a node.
+    private func longestOutage(_ nodes: [Absence], _ queues: [QueueOutage]) -> String? {
+        guard let longest = (queues.map(\.outage) + probeOutages).max(by: { $0.milliseconds < $1.milliseconds }),
+            !nodes.contains(where: { $0.isUnseenRestart && $0.milliseconds > longest.milliseconds })
+        else { return nil }
+        return "Longest outage: \(longest.words)."
+    }
+
+    /// A few lines, for a ticket.
+    private func summary(_ nodes: [Absence], _ queues: [QueueOutage]) -> [String] {
+        let unseen = unobserved.reduce(0) { $0 + $1.least }
         let waited = zip(moments, moments.dropFirst()).filter { $0.0.state.cluster.isWaitingForUnknownNode }
             .reduce(0) { $0 + ($1.1.state.time - $1.0.state.time) / .milliseconds(1) }
         let absences = absences(nodes)
-        let affected = queues.compactMap(\.first).distinctNames
-        let alarms = recording.events.filter { $0.kind == .alarm }
+        let affected = queues.map(\.name).distinctNames
+        let alarms = events.filter { $0.kind == .alarm }
         let alarm = alarms.first { $0.level != .good }.map { alarm in
             let end = alarms.first { $0.level == .good && $0.subject == alarm.subject }.map { " to " + clock($0.time) }
             return "From \(clock(alarm.time))\(end ?? ""), \(alarm.subject): \(alarm.text)."
@@ -97,6 +145,7 @@ private struct Report {
                         + "messages of mirrored queues."
                 },
             ],
+            [last.aftermath.text],
             [lasting.isEmpty ? nil : "At the end: \(listed(lasting.map { String($0.sentence.dropLast()) }))."],
         ]
         return lines.map { $0.compactMap { $0 }.joined(separator: " ") }.filter { !$0.isEmpty }
@@ -106,21 +155,21 @@ private struct Report {
         parts.prefix(3).joined(separator: "; ") + (parts.count > 3 ? "; and \((parts.count - 3).grouped) more" : "")
     }
 
-    /// What happened to each node. The moments in which it passed from one state to another are left to the table.
+    /// What happened to each node, the longest absence first. The moments in which it passed from one state to another are left
+    /// to the table.
     private func absences(_ nodes: [Absence]) -> [String] {
         let known = nodes.filter(\.isKnown)
-        let absences = known.map(\.node).distinctNames.map { name in
+        let absences = known.sorted { $0.milliseconds > $1.milliseconds }.map(\.node).distinctNames.map { name in
             let all = known.filter { $0.node == name }
             let long = all.filter(\.isLong)
             let shown = long.isEmpty ? [all[0]] : Array(long.prefix(3))
-            return "\(name) was \(shown[0].state) from \(shown[0].from) for \(shown[0].length)"
-                + shown.dropFirst().map { ", later \($0.state) for \($0.length)" }.joined()
+            let repeats = all.count { $0.state == shown[0].state } - shown.count { $0.state == shown[0].state }
+            return shown[0].outage.words + shown.dropFirst().map { ", later \($0.state) for \($0.length)" }.joined()
+                + (repeats > 0 ? ", and \(shown[0].state) \(repeats.counting("more time"))" : "")
         }
-        let verbs: [ClusterTimeline.Event.Kind: String] = [
-            .restarted: "restarted", .removed: "was removed", .joined: "joined",
-        ]
+        let verbs: [ClusterTimeline.Event.Kind: String] = [.removed: "was removed", .joined: "joined"]
         return absences
-            + log.events.compactMap { event in
+            + log.events.filter { isInTime(until: $0.at) }.compactMap { event in
                 verbs[event.kind].map { "\(event.node) \($0) by \(clock(logged: event.at))" }
             }
     }
@@ -139,8 +188,11 @@ private struct Report {
 
     private func clock(logged time: Double) -> String { clock(log.wallClock(at: time)) }
 
-    private func escaped(_ text: String) -> String {
-        text.visible.map { "\\|<[*`".contains($0) ? "\\\($0)" : String($0) }.joined()
+    /// - Parameter isWhole: Whether the nodes keep their full names.
+    private func escaped(_ text: String, isWhole: Bool = false) -> String {
+        (isWhole || !shortNames.isPreferred ? text : shortNames.shorten(text)).visible.map {
+            "\\|<[*`".contains($0) ? "\\\($0)" : String($0)
+        }.joined()
     }
 
     private func table(_ heads: [String], _ rows: [[String]], otherwise: String = "Nothing.") -> String {
@@ -151,10 +203,30 @@ private struct Report {
             .joined(separator: "\n")
     }
 
+    /// An outage as a clause, and its length.
+    private typealias Interruption = (words: String, milliseconds: Double)
+
     /// A time in which a node or a link was not well, in words.
     private struct Absence {
         let node, state, from, length, evidence: String
+        let begin, milliseconds: Double
         let isKnown, isLong: Bool
+        var isUnseenRestart = false
+
+        var outage: Interruption {
+            let words =
+                isUnseenRestart
+                ? "\(node) restarted \(from), and was down for \(length)"
+                : "\(node) was \(state) from \(from) for \(length)"
+            return (words, milliseconds)
+        }
+    }
+
+    /// What a failure did to a watched queue, and its row in the table.
+    private struct QueueOutage {
+        let name: String
+        let cells: [String]
+        let outage: Interruption
     }
 
     private var nodes: [Absence] {
@@ -169,13 +241,24 @@ private struct Report {
         let ofLinks = log.linkPeriods.map {
             ("The link " + ($0.begin.link ?? []).sorted().joined(separator: " – "), $0)
         }
-        return (ofNodes + ofLinks).sorted { $0.1.from < $1.1.from }.map { name, period in
+        let seen = (ofNodes + ofLinks).filter { isInTime($0.1) }.map { name, period in
             let isSlow = if case .link(_, _, .slow)? = period.begin.fault { true } else { false }
             return Absence(
                 node: name, state: period.state?.rawValue ?? (isSlow ? "slow" : "cut"), from: begin(of: period),
                 length: length(of: period), evidence: period.begin.isInjected ? "injected" : period.begin.text,
+                begin: period.from, milliseconds: period.likelyLength,
                 isKnown: period.state != .unknown, isLong: period.least >= 3_000)
         }
+        let unseen = log.events.filter { $0.kind == .restarted && isInTime(until: $0.at) }.map { restart in
+            Absence(
+                node: restart.node, state: "down",
+                from: "between \(clock(logged: restart.earliest)) and \(clock(logged: restart.at))",
+                length: FailoverWords.length(least: 0, most: restart.at - restart.earliest),
+                evidence: "its uptime shows a restart",
+                begin: restart.earliest, milliseconds: restart.at - restart.earliest, isKnown: true, isLong: true,
+                isUnseenRestart: true)
+        }
+        return (seen + unseen).sorted { $0.begin < $1.begin }
     }
 
     private func begin(of period: ClusterLog.Period) -> String {
@@ -196,35 +279,69 @@ private struct Report {
     }
 
     /// What each failure did to each watched queue. A timeline keeps a minute of confirms, so each has its own state.
-    private var queues: [[String]] {
-        guard !log.isPolled else {
-            let periods = log.knownQueues.filter { !$0.id.name.hasPrefix(ProbeReading.prefix) }.flatMap { queue in
-                log.periods(of: queue).map { (queue.id.name, $0) }
-            }
-            return periods.sorted { $0.1.from < $1.1.from }.map { name, period in
-                [name, "\(begin(of: period)) on \(period.begin.node)", length(of: period), "not measured"]
-            }
-        }
-        let incidents = last.clusterLog.incidents
-        return incidents.enumerated().flatMap { number, incident -> [[String]] in
+    private var queues: [QueueOutage] {
+        guard !log.isPolled else { return polledQueues }
+        let incidents = log.incidents
+        let all = recording.past.moments
+        return incidents.enumerated().flatMap { number, incident -> [QueueOutage] in
             let next = incidents.dropFirst(number + 1).first?.earliest ?? .infinity
-            let until = min(next, incident.at + 50_000)
+            let until = min(next, incident.at + Incident.repairSpan, log.now + 1)
+            guard isInTime(until: log.repair(after: incident).map { min($0.upperBound, next) } ?? until) else {
+                return []
+            }
             let place = max(
-                moments.lastIndex { $0.timeline.now < until } ?? 0,
-                moments.firstIndex { $0.timeline.now >= incident.at } ?? 0)
+                all.lastIndex { $0.timeline.now < until } ?? 0, all.firstIndex { $0.timeline.now >= incident.at } ?? 0)
             let timeline = FailoverTimeline(recording.past.state(at: place).clusterLog, width: 1, incident: incident)
-            let failure =
-                "\(clock(last.clusterLog.wallClock(at: incident.at))) \(incident.cause.subject) \(incident.verb(nil))"
+            let began = clock(logged: incident.at)
             // The outages of the probe's queues are measured, and stand with its messages.
             return timeline.queues.filter { !$0.id.name.hasPrefix(ProbeReading.prefix) }.filter {
                 $0.leaderlessTime != nil || $0.outage.gap != nil || $0.wasDown
             }.map { queue in
                 let down = FailoverWords.downTime(queue, precision: timeline.precision)
-                return [
-                    queue.id.name, failure,
-                    queue.leaderlessTime != nil ? FailoverWords.leadership(queue) : down ?? Figures.notProvided,
-                    queue.isMeasured ? FailoverWords.outage(queue) : "not measured",
-                ]
+                let leaderless =
+                    queue.leaderlessTime != nil ? FailoverWords.leadership(queue) : down ?? Figures.notProvided
+                let span = queue.downTime ?? queue.leaderlessTime
+                let trouble =
+                    queue.outage.gap == nil
+                    ? "was unavailable for \(leaderless)" : "confirmed nothing for \(FailoverWords.outage(queue))"
+                return QueueOutage(
+                    name: queue.id.name,
+                    cells: [
+                        queue.id.name, "\(began) \(incident.cause.subject) \(incident.verb(nil))", leaderless,
+                        queue.isMeasured ? FailoverWords.outage(queue) : "not measured",
+                    ],
+                    outage: (
+                        "\(queue.id.name) \(trouble), from \(began)",
+                        queue.outage.milliseconds ?? span?.most ?? span?.least ?? 0
+                    ))
+            }
+        }
+    }
+
+    private var polledQueues: [QueueOutage] {
+        let periods = log.knownQueues.filter { !$0.id.name.hasPrefix(ProbeReading.prefix) }.flatMap { queue in
+            log.periods(of: queue).filter(isInTime).map { (queue.id.name, $0) }
+        }
+        return periods.sorted { $0.1.from < $1.1.from }.map { name, period in
+            QueueOutage(
+                name: name,
+                cells: [name, "\(begin(of: period)) on \(period.begin.node)", length(of: period), "not measured"],
+                outage: (
+                    "\(name) was unavailable from \(begin(of: period)) for \(length(of: period))",
+                    period.likelyLength
+                ))
+        }
+    }
+
+    /// The times in which the probe got no confirms through a node.
+    private var probeOutages: [Interruption] {
+        guard let probe = last.probe else { return [] }
+        return probe.nodes.flatMap { node in
+            node.outages.filter { last.wallClock + ($0.to ?? probe.end) / 1_000 >= times.lowerBound }.map { outage in
+                let length = (outage.to ?? probe.end) - outage.from
+                let words =
+                    "the probe got no confirms through \(node.name) for \(FailoverWords.span(length)), from \(clock(Duration(recorded: outage.from)))"
+                return (words, length)
             }
         }
     }
@@ -237,7 +354,7 @@ private struct Report {
         guard let probe = last.probe else { return counts }
         let lines = probe.nodes.map { ("through " + $0.name, $0) } + probe.queues.map { ("in " + $0.name, $0) }
         let rows = lines.flatMap { name, line in
-            line.outages.map { outage in
+            line.outages.filter { last.wallClock + ($0.to ?? probe.end) / 1_000 >= times.lowerBound }.map { outage in
                 let length = FailoverWords.span((outage.to ?? probe.end) - outage.from)
                 return [
                     name, clock(Duration(recorded: outage.from)), length + (outage.to == nil ? ", to the end" : ""),
@@ -269,7 +386,10 @@ private struct Report {
         }
         if log.hasDroppedEvents { gaps.append("Durations of the oldest failures: only the timeline has all events.") }
         if last.areStatisticsOff { gaps.append("Rates and memory: the broker's statistics are off.") }
-        gaps += log.unobserved.map {
+        if times.lowerBound.isFinite, clients != nil {
+            gaps.append("The messages of this time alone: the counts include earlier ones.")
+        }
+        gaps += unobserved.map {
             "Anything from \(clock(logged: $0.from)) to \(clock(logged: $0.until)): "
                 + "no node answered, or the console was not running."
         }
@@ -282,7 +402,14 @@ private struct Report {
             else { continue }
             gaps.append("Rates and lists from \(clock(start)) to \(clock(moment.state.time)): none were reported.")
         }
-        if recording.isCutOff { gaps.append("Anything after \(clock(last.time)): the file is truncated.") }
+        if recording.isCutOff, times.upperBound.isInfinite {
+            gaps.append("Anything after \(clock(last.time)): the file is truncated.")
+        }
         return gaps
     }
+}
+
+extension ClusterLog.Period {
+    /// The middle of its possible lengths, to compare it with others.
+    fileprivate var likelyLength: Double { (least + (most ?? least)) / 2 }
 }

@@ -236,8 +236,8 @@ func polledCluster() throws {
         _ = state.update(.monitor(next), at: next.time)
     }
     let text = state.picture(columns: 90).joined(separator: "\n")
-    #expect(text.contains("invoices lost its leader between 00:01:00 and 00:01:02  LOST –  duplicated –"))
-    #expect(text.contains("1 s/cell"))
+    #expect(text.contains("invoices lost its leader between 00:01:00 and 00:01:02 ─"))
+    #expect(text.contains("200 ms/cell"))
     #expect(text.contains("leaders, polled every 1.00 s; confirms are not measured here"))
     func end(of name: String) -> Substring? { state.pictured(name).dropLast(2).suffix(11) }
     #expect(end(of: "invoices quorum")?.hasSuffix(" 0.9–3.1 s") == true)

@@ -68,7 +68,7 @@ func holding() throws {
 
 @Test(
     "the picture follows the restart, and a queue without publishers that was down has the first row, in red",
-    arguments: [(16_000.0, "6.10 s", "5.96 s"), (50_000, "40.1 s", "40.0 s")])
+    arguments: [(16_000.0, "6.10 s", "5.96 s"), (50_000, "40.1 s", "40.0 s"), (65_000, "55.1 s", "55.0 s")])
 func followsRestart(restart: Double, back: String, down: String) throws {
     var state = try FailoverFixture.console(now: 9_500)
     state.monitor.clusterLog = ClusterLog()
@@ -77,7 +77,7 @@ func followsRestart(restart: Double, back: String, down: String) throws {
     #expect(lines[0].contains("back after \(back)"))
     #expect(lines[3].contains(/×\+*▒+ +follower/), "\(lines[3])")
     #expect(lines[6].hasPrefix("│ mail") && lines[6].contains("×××▁▁") && lines[6].hasSuffix("down \(down) │"))
-    #expect(lines[1].contains("repair") == (restart > 30_000))
+    #expect(lines[1].contains("repair") == (restart > 60_000))
 }
 
 @Test("another loss makes a picture move again that froze by itself, not one that a person froze")
@@ -131,7 +131,7 @@ func watching() throws {
 func focus() throws {
     var state = try FailoverFixture.console()
     _ = state.press(["k"])
-    #expect(state.picture()[3].contains("██████████×") && state.picture()[2].contains("────"))
+    #expect(state.picture()[3].contains("███×") && state.picture()[2].contains("────"))
     let effects = state.press([.enter])
     #expect(
         state.keyScope == .detail(.queues)
@@ -174,11 +174,11 @@ func manyEvents() throws {
     }
     _ = state.update(.monitor(next), at: next.time)
     var lines = state.picture()
-    #expect(lines[11].contains("process died") && lines[12].contains("leader lost") && lines[14].contains("… 3 more"))
-    #expect(lines[16].contains("is back in service") && lines[17].contains("back on warren2"))
+    #expect(lines[13].contains("process died") && lines[14].contains("leader lost") && lines[15].contains("… 4 more"))
+    #expect(lines[17].contains("is back in service") && lines[18].contains("back on warren2"))
     _ = state.press([.tab, "G"])
     lines = state.picture()
-    #expect(lines[17].hasPrefix("│>") && lines[17].contains("back on warren2"))
+    #expect(lines[18].hasPrefix("│>") && lines[18].contains("back on warren2"))
 }
 
 // MARK: Faults

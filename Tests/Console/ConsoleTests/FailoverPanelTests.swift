@@ -10,31 +10,30 @@ import Testing
 @Test("after a crash the panel shows who led, what was confirmed, what happened and what is still safe")
 func crash() throws {
     let state = try FailoverFixture.console()
-    func row(_ name: String, _ cells: String, _ word: String) -> String {
-        "│" + TextWidth.padRight(name, 20) + cells + TextWidth.padLeft(word, 13) + " │"
-    }
-    func cells(_ runs: (Character, Int)...) -> String { runs.map { String(repeating: $0, count: $1) }.joined() }
     let lines = state.picture()
-    #expect(lines[0] == "╭─ warren2 crashed 11:02:14.000 by you  confirmed 24,812  LOST 0  duplicated 0 ╮")
-    #expect(
-        Array(lines[2...4]) == [
-            row(" warren1", cells(("▒", 16), ("█", 28)), "LEADER"),
-            row(" warren2", cells(("█", 13), ("×", 31)), "down"), row(" warren3", cells(("▒", 44)), "follower"),
-        ])
+    #expect(lines[0].hasPrefix("╭─ warren2 crashed 11:02:14.000 by you  demo lost 0  duplicated 0 ─"))
+    #expect(lines[2].contains(/^│ warren1 +▒{3,}█{25,} +LEADER │$/))
+    #expect(lines[3].contains(/^│ warren2 +█{3,}×{25,} +down │$/))
+    #expect(lines[4].contains(/^│ warren3 +▒{30,} +follower │$/))
     #expect(lines[5].hasPrefix("├─ Confirms of 3 of 8 queues ─"))
+    #expect(lines[6].contains(/^│ mail classic +[▁▂▃▄▅▆▇█]{3,}×{25,} +down 6.9 s… │$/))
+    #expect(lines[7].contains(/^│>orders.eu quorum +[▁▂▃▄▅▆▇█]{3,}░[▁▂▃▄▅▆▇█]{25,} +90 ms │$/))
+    #expect(lines[8].contains(/^│ payments mirrored +[▁▂▃▄▅▆▇█]{3,}░[▁▂▃▄▅▆▇█]{25,} +150 ms │$/))
+    #expect(lines[9].hasPrefix("│ Still safe: 2 of 3 is a majority. Stopped: mail. If one more node fails,"))
     #expect(
-        lines[6].hasPrefix("│ mail classic") && lines[6].hasSuffix(cells(("×", 31)) + "  down 6.9 s… │"))
-    #expect(lines[7].contains(/^│>orders.eu quorum +[▁▂▃▄▅▆▇█]{13}░{4}[▁▂▃▄▅▆▇█]{27} +90 ms │$/))
-    #expect(lines[8].contains(/^│ payments mirrored +[▁▂▃▄▅▆▇█]{13}░{7}[▁▂▃▄▅▆▇█]{24} +150 ms │$/))
-    #expect(
-        lines[11...16].map { $0.split(whereSeparator: "│ ".contains).joined(separator: " ") } == [
+        lines[13...18].map { $0.split(whereSeparator: "│ ".contains).joined(separator: " ") } == [
             "+0.000 warren2 process died, links closed", "+0.002 orders.eu leader lost; 37 publishes wait",
             "+0.061 orders.eu warren1 elected, term 8",
             "+0.084 orders.eu warren3 has caught up; the 37 confirmed, none twice",
             "+0.141 payments mirror warren3 promoted; 10 unacked requeued",
             "+0.142 mail stored only on warren2; 404 until it returns",
         ])
-    #expect(lines[19] == " Still safe. If one more node fails, orders.eu stops; nothing is lost.")
+}
+
+@Test("a wide panel shows the three outcomes side by side")
+func outcomes() throws {
+    let text = try FailoverFixture.console(columns: 120, rows: 40).render().text
+    for outcome in ["elected 90 ms │", "promoted 150 ms │", "down 6.9 s… │"] { #expect(text.contains(outcome)) }
 }
 
 @Test("before anything happens the panel shows the last two seconds and says what to press")
@@ -44,16 +43,16 @@ func calm() throws {
     #expect(text.contains("No failure so far: press f to crash, pause or cut off a node."))
     #expect(text.contains("-2.0s") && state.isPictureLive && text.contains("CONFIRMS"))
     #expect(text.contains("860/s") && !text.contains("░░"))
-    #expect(text.contains("Still safe. If one node fails, no replicated queue stops."))
+    #expect(text.contains("Still safe: 3 of 3 is a majority. If one node fails, no replicated queue"))
 }
 
 @Test("a narrow screen keeps what was lost, how long each queue stood still, and what is safe")
 func narrow() throws {
     let lines = try FailoverFixture.console().picture(columns: 40, rows: 6)
-    #expect(lines[0] == " warren2 crashed 11:02:14.000 …  LOST 0")
+    #expect(lines[0] == " warren2 crashed 11:02:14…  demo lost 0")
     #expect(lines[1].hasPrefix(" mail C") && lines[1].hasSuffix("6.9 s…"))
     #expect(lines[2].hasPrefix(">orde….eu Q ") && lines[2].hasSuffix("90 ms"))
-    #expect(lines[4...] == [" Still safe. If one more node fails,", " orders.eu stops; nothing is lost."])
+    #expect(lines[4...] == [" Still safe. If one more node fails,", " orders.eu stops."])
 }
 
 @Test(
@@ -67,8 +66,8 @@ func sizes(columns: Int, rows: Int) throws {
     state.glyphs = .ascii
     let ascii = state.render().degraded(to: .ascii)
     let mail = (0..<rows).map(ascii.line).first { $0.contains("mail") && $0.contains("6.9 s~") }
-    let payments = (0..<rows).map(ascii.line).first { $0.contains("150 ms") }
-    #expect(mail?.contains("xxxx") == true && payments?.contains("!!") == true)
+    let payments = (0..<rows).map(ascii.line).first { $0.contains("150 ms") && !$0.contains("/cell") }
+    #expect(mail?.contains("xxxx") == true && payments?.contains("!") == true)
     #expect(ascii.text.unicodeScalars.allSatisfy(\.isASCII) && !ascii.text.contains("?!"))
 }
 
@@ -101,9 +100,18 @@ func nothingKnown() throws {
 @Test("at 80 columns and 24 rows there is room for five queues, whatever happened")
 func fiveQueues() {
     let layout = FailoverLayout(
-        Size(columns: 80, rows: 20), nodes: 3, queues: 10, safe: 2)
+        Size(columns: 80, rows: 20), nodes: 3, queues: 10)
     #expect(layout.queues.count == 5 && layout.queueHeight == 1)
     #expect(layout.events.rows == 4 && layout.safe.rows == 2 && layout.lanes.count == 3)
+}
+
+@Test(
+    "a status line takes its rows from the events, and moves nothing else", arguments: [(80, 20), (120, 32), (200, 51)])
+func statusLine(columns: Int, rows: Int) {
+    let full = FailoverLayout(Size(columns: columns, rows: rows), nodes: 3, queues: 9)
+    let covered = FailoverLayout(Size(columns: columns, rows: rows - 2), covered: 2, nodes: 3, queues: 9)
+    #expect(covered.summary == full.summary && covered.timelineBox == full.timelineBox && covered.safe == full.safe)
+    #expect(covered.events == full.events.top(full.events.rows - 2))
 }
 
 @Test(

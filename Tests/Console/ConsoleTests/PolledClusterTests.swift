@@ -79,7 +79,8 @@ struct PolledClusterTests {
         cluster.stop(3)
         cluster.poll()
         #expect(try cluster.word(of: "orders") == "minority")
-        #expect(try cluster.console().flowingText.contains("4 of 5 nodes are up, but too few members of orders"))
+        #expect(
+            try cluster.console().flowingText.contains("4 of 5 nodes serve, but they hold too few members of orders"))
     }
 
     @Test("a drained node is in maintenance; once it has stopped it is not up, and has not crashed")

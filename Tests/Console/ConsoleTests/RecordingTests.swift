@@ -146,13 +146,24 @@ private func watched() throws -> ConsoleState {
         let report = try Recording(path: path).report(utcOffset: .zero)
         #expect(
             report.split(separator: "\n")[1...3] == [
-                "- RabbitMQ 3.10.8 was watched on 1970-01-01 from 00:01:05.0 to 00:01:40.0 UTC.",
                 "- rabbit@mq-2 was down from before 00:01:05.0 for over 10 s, later down for over 10 s, to the end. For 15.0 s, nothing was observed.",
                 "- At the end: rabbit@mq-2: down.",
+                "- RabbitMQ 3.10.8 was watched on 1970-01-01 from 00:01:05.0 to 00:01:40.0 UTC.",
             ])
         #expect(
             report.contains("Anything from 00:01:15.0 to 00:01:30.0: no node answered, or the console was not running.")
         )
+
+        let early = try Recording(path: path).report(utcOffset: .zero, until: 75)
+        #expect(early.contains("from 00:01:05.0 to 00:01:15.0") && !early.contains("later down"))
+        let late = try Recording(path: path).report(utcOffset: .zero, since: 95)
+        #expect(
+            late.contains("from 00:01:35.0 to 00:01:40.0") && !late.contains("00:01:05")
+                && !late.contains("nothing was observed"))
+        let error = #expect(throws: RecordingError.self) {
+            try Recording(path: path).report(utcOffset: .zero, since: 600)
+        }
+        #expect(error?.description.hasPrefix("nothing was recorded in that time") == true)
     }
 
     @Test(

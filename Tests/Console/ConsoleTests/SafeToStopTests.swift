@@ -61,7 +61,7 @@ import Testing
         }
         #expect(
             text
-                == "1 unavailable: replies would be unavailable until it is back; replies would be lost (not durable)"
+                == "1 unavailable: replies would be lost (exclusive or not durable)"
         )
     }
 

@@ -51,7 +51,7 @@ struct DemoTourTests {
         #expect(steps == ["1", "2", "3", "4", "5", "6"])
         try terminal.press("7")
         try await terminal.wait(for: "the shop's own count") { screen in
-            screen.contains { $0.contains("LOST 0") }
+            screen.contains { $0.contains("demo lost 0") }
         }
         try await terminal.wait(for: "a healthy shop") { !$0[0].contains("▲") && !$0[0].contains("✖") }
         // The queues that had a problem keep no message waiting.

@@ -3,7 +3,7 @@ enum FailoverScreen {
     /// The words of a node's line on the panel; the last word is the node's current state.
     static func lane(_ node: String, on screen: [String]) -> [Substring]? {
         screen.map { $0.split(whereSeparator: "│ ".contains) }.first { words in
-            words.count > 2 && words[0] == node && words[1].allSatisfy { "█▒─·×+!/".contains($0) }
+            words.count > 2 && words[0] == node && words[1].allSatisfy { "█▒─·×+!/?".contains($0) }
         }
     }
 

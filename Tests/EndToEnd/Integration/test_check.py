@@ -110,3 +110,25 @@ def test_a_user_with_only_the_tag_management_learns_of_an_alarm(check, new_rabbi
     broker.order("alarm 2")
     alarmed = check(broker.url(), user="app", password="secret")
     assert alarmed.returncode == 1 and "node rabbit2@localhost: memory alarm" in alarmed.stdout, alarmed
+
+
+def test_the_gate_says_yes_only_if_no_queue_would_stop_or_that_is_accepted(check, new_warren):
+    broker = new_warren("--ephemeral", "--nodes", "3", "--faults").start()
+    first, second = broker.node_name(0), broker.node_name(1)
+    broker.api("PUT", "vhosts/other")
+    broker.api("PUT", "permissions/other/guest", {"configure": ".*", "write": ".*", "read": ".*"})
+    broker.api("PUT", "queues/other/orders", {"durable": True, "arguments": {"x-queue-type": "quorum"}})
+    broker.api("PUT", "queues/other/mail", {"durable": True})
+    assert check(broker.url(), "--safe-to-stop", second, "--wait", "60").stdout == f"{second} safe to stop: yes\n"
+    refused = check(broker.url(), "--safe-to-stop", first, "--vhost", "/")
+    assert refused.returncode == 1 and "mail would be unavailable until it is back (--accept unavailable-queues)" in refused.stdout
+    assert check(broker.url(), "--safe-to-stop", first, "--accept", "unavailable-queues", "--wait", "60").returncode == 0
+    unknown = check(broker.url(), "--safe-to-stop", "rabbit@elsewhere")
+    assert unknown.returncode == 2 and first in unknown.stderr
+
+    broker.hurt(2, "crash")
+    critical = check(broker.url(), "--safe-to-stop", second, "--accept", "unavailable-queues", "--format", "json")
+    assert critical.returncode == 1 and json.loads(critical.stdout)["answer"] == "no"
+    assert check(broker.url(), "--caught-up", broker.node_name(2)).returncode == 1
+    broker.bring_back(2, "crash")
+    assert check(broker.url(), "--caught-up", broker.node_name(2), "--wait", "60").returncode == 0

@@ -8,7 +8,9 @@ until it has caught up. All connections share one thread, which waits for nothin
 An outage is the longest time between two confirms, or two deliveries, from the last one before the fault to the moment
 when all goes on. `-s` prints the outages.
 """
+import json
 import statistics
+import subprocess
 import threading
 import time
 
@@ -17,7 +19,7 @@ import pytest
 from pika.adapters.select_connection import IOLoop
 from pika.adapters.utils.selector_ioloop_adapter import SelectorIOServicesAdapter
 
-from brokers import Warren, eventually
+from brokers import Warren, eventually, output, tethered
 
 PERSISTENT = pika.BasicProperties(delivery_mode=2)
 QUEUE = "failover"
@@ -340,3 +342,35 @@ def test_nothing_confirmed_is_lost_with_the_leader_of_a_quorum_queue_and_all_cli
 @pytest.mark.release
 def test_the_same_holds_on_rabbitmq_which_gives_figures_to_compare(new_rabbitmq, pytestconfig):
     fail_over(new_rabbitmq("3.10", "--nodes", "3").start(), "crash", pytestconfig.option.rounds)
+
+
+def test_five_nodes_that_split_into_three_and_two_are_not_called_safe_and_their_healed_links_are_not_cut(binary, new_warren, tmp_path):
+    cluster = new_warren("--ephemeral", "--nodes", "5", "--faults").start()
+    names = [cluster.node_name(node) for node in range(5)]
+    cluster.api("PUT", "queues/%2F/orders", {"durable": True, "arguments": {"x-queue-type": "quorum"}})
+    small = eventually(lambda: cluster.api("GET", "queues/%2F/orders")[1].get("members"), "the members")[:2]
+    large = [name for name in names if name not in small]
+    node = names.index(large[0])
+
+    def safety():
+        return json.loads(output(binary, "snapshot", cluster.url(node), "--panel", "failover", "--format", "json"))["failover"]["still_safe"]
+
+    file = tmp_path / "split.jsonl.gz"
+    with subprocess.Popen(tethered([binary, "record", file, cluster.url(node)]), stdout=subprocess.PIPE, text=True) as recorder:
+        def wait_for_events(words, count):
+            for _ in range(count):
+                next(line for line in recorder.stdout if words in line)
+
+        try:
+            wait_for_events("started watching", 1)
+            for link in [[one, other] for one in large for other in small]:
+                cluster.api("POST", "warren/faults", {"link": link, "fault": "cut"}, node)
+            wait_for_events("cannot reach a majority", 2)
+            assert "3 of 5 nodes serve, but they hold too few members of orders" in safety()
+            for name in small:
+                cluster.api("POST", "warren/faults", {"node": name, "fault": "heal"}, node)
+            wait_for_events("is back in service", 2)
+        finally:
+            recorder.terminate()
+    links = [line for line in output(binary, "replay", file).splitlines() if line.startswith("| The link")]
+    assert len(links) == 6 and not any("to the end" in line for line in links), links

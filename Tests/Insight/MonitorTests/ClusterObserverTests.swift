@@ -199,7 +199,7 @@ func missedRestart() {
     watcher.see(1, orders: "a")
     watcher.uptimes = ["a": 4_000, "b": 105_000]
     watcher.see(26, orders: "b")
-    #expect(watcher.log.events.filter { $0.kind == .restarted }.map { "\($0.node) \($0.at)" } == ["a 22000.0"])
+    #expect(watcher.log.events.filter { $0.kind == .restarted }.map { "\($0.node) \($0.at)" } == ["a 26000.0"])
 }
 
 @Test(
@@ -235,7 +235,9 @@ func firstPoll() {
     watcher.see(1, orders: "b", down: "a")
     #expect(watcher.log.incidents.isEmpty)
     #expect(watcher.line("mail")?.leader == nil && watcher.line("mail")?.leaderless.contains(true) == true)
-    let report = FailoverReport(watcher.log)
+    var state = MonitorState(endpoints: [])
+    state.clusterLog = watcher.log
+    let report = FailoverReport(state)
     #expect(report.down == ["a"] && report.incident == nil)
     #expect(report.queues.map(\.leader) == ["b", nil])
     #expect(report.stillSafe.contains("Stopped: mail."))

@@ -72,3 +72,18 @@ enum FailoverFixture {
         return recording
     }
 }
+
+extension QueueInfo {
+    /// A durable queue whose members are all online. The first leads it.
+    static func placed(_ name: String, _ type: QueueType = .classic, on members: [String]) -> QueueInfo {
+        var queue = QueueInfo(vhost: "/", name: name)
+        queue.type = type
+        queue.durable = true
+        queue.node = members.first
+        guard type != .classic else { return queue }
+        queue.leader = members.first
+        queue.members = members
+        queue.online = members
+        return queue
+    }
+}

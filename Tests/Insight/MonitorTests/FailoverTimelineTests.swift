@@ -84,7 +84,7 @@ func nothingToMeasure() {
 func noLoss() {
     let picture = FailoverTimeline(Fixture.recording(now: 9_700), width: 50)
     #expect(picture.incident == nil)
-    #expect(picture.window.end == 9_700 && picture.window.start == 7_200)
+    #expect(picture.window.end == 9_700 && picture.window.start == 7_700)
     #expect(picture.queues.allSatisfy { $0.confirms.allSatisfy { ($0 ?? 0) > 0 } })
     #expect(picture.queues.allSatisfy { $0.gap == nil })
 }
@@ -97,9 +97,9 @@ func zoom() {
     #expect(picture.window.place(of: Fixture.incident) == 12)
     #expect(FailoverTimeline(Fixture.recording(), width: 150).window.cell == 10)
     #expect(FailoverWindow(around: 10_000, outage: 1_200, count: 43, precision: 10).cell == 50)
-    #expect(FailoverWindow(around: 10_000, outage: 20_000, count: 43, precision: 10).cell == 1_000)
-    // Times known to a second only are not drawn finer.
-    #expect(FailoverWindow(around: 10_000, outage: 100, count: 43, precision: 1_000).cell == 1_000)
+    #expect(FailoverWindow(around: 10_000, outage: 20_000, count: 43, precision: 10).cell == 800)
+    // Polls are not drawn finer than the heartbeats after a change.
+    #expect(FailoverWindow(around: 10_000, outage: 100, count: 43, precision: 1_000).cell == 200)
 }
 
 @Test("the cells of the gap are those without a confirm")
@@ -286,7 +286,7 @@ func newClock() {
 func stillSafe() {
     #expect(
         StillSafe(Fixture.recording()).sentence
-            == "Still safe: 2 of 3 is a majority. Stopped: mail. If one more node fails, orders.eu stops; nothing is lost."
+            == "Still safe: 2 of 3 is a majority. Stopped: mail. If one more node fails, orders.eu stops."
     )
     #expect(
         StillSafe(Fixture.recording(now: 9_000)).sentence
@@ -297,12 +297,10 @@ func stillSafe() {
     #expect(
         StillSafe(cut).shortSentence
             == "A link is cut: queues may stall. If a node fails, replicated queues may stop.")
-    var several = StillSafe(Fixture.recording(now: 9_000))
-    several.alone += [("invoices", "warren1"), ("audit", "warren3")]
-    #expect(several.sentence.hasSuffix("mail, invoices and 1 other watched queue have no replica."))
-    var polled = ClusterLog()
-    polled.merge(Fixture.answer(), isPolled: true)
-    #expect(StillSafe(polled).sentence.hasSuffix("; the probe has lost nothing."))
+    let several = StillSafe(
+        Fixture.recording(now: 9_000),
+        listed: [.placed("invoices", on: ["warren1"]), .placed("audit", on: ["warren3"])])
+    #expect(several.sentence.hasSuffix("mail, invoices and 1 more have no replica."))
     var recording = ClusterLog()
     var answer = Fixture.answer()
     answer.nodes[0].state = .minority
@@ -310,7 +308,7 @@ func stillSafe() {
     #expect(StillSafe(recording).sentence.hasPrefix("1 of 3 is not a majority"))
 }
 
-@Test("what one more failure would stop is counted of the watched queues, and says so")
+@Test("what one more failure would stop is named")
 func stopsOfWatched() {
     var timeline = ClusterTimeline(now: 10, wallClock: 0)
     timeline.nodes = ["a", "b", "c"].map { .init(name: $0, state: $0 == "c" ? .crashed : .running) }
@@ -321,7 +319,7 @@ func stopsOfWatched() {
     recording.merge(timeline)
     #expect(
         StillSafe(recording).sentence
-            == "Still safe: 2 of 3 is a majority. If one more node fails, q1, q2 and 1 other watched queue stop."
+            == "Still safe: 2 of 3 is a majority. If one more node fails, q1, q2 and 1 more stop."
     )
 }
 

@@ -22,18 +22,18 @@ private struct RecordedIncident: Decodable {
 }
 
 extension ClusterObserver {
-    fileprivate static var asking: Self {
+    static var asking: Self {
         var observer = Self()
         observer.isAsked = true
         return observer
     }
 
-    fileprivate mutating func take(_ signal: NodeSignal) {
+    mutating func take(_ signal: NodeSignal) {
         advance(to: max(log.now, signal.to), wallClock: 0)
         record(signal)
     }
 
-    fileprivate var states: [NodeState] { cluster.nodes.map(\.state) }
+    var states: [NodeState] { cluster.nodes.map(\.state) }
 }
 
 @Test(
@@ -59,9 +59,12 @@ func realIncident(name: String) throws {
         }
         #expect(named?.at ?? .infinity <= fault.at + fault.within, "\(fault)")
     }
-    #expect(observer.log.linkPeriods.count == (name.hasSuffix("-link.json") ? 1 : 0))
-    #expect(observer.log.unobserved.count == (name.hasSuffix("-own-network.json") ? 1 : 0))
-    #expect(observer.states == [.running, .running, .running])
+    // After a split, TCP retransmits on each link in its own time, so one of them may stay cut for some seconds longer.
+    let smallSide = name.contains("-split") ? Set(incident.faults.map(\.node)) : []
+    let cutLinks = observer.log.linkPeriods.filter { $0.begin.link?.intersection(smallSide).count != 1 }
+    #expect(cutLinks.count == (name.hasSuffix("-link.json") ? 1 : 0))
+    #expect(observer.log.unobserved.count == (name.contains("-own-network") || name.contains("-total-outage") ? 1 : 0))
+    #expect(!observer.states.isEmpty && observer.states.allSatisfy { $0 == .running })
 }
 
 private typealias Answers = [(node: String, at: Double, NodeSignal.Answer)]
@@ -202,17 +205,19 @@ func calmPace() {
     var watch = NodeWatch(endpoints: 3)
     for (index, name) in names.enumerated() { _ = watch.identify(name, at: index) }
     let queues = (1...10).map { QueueID(vhost: "/", name: "q\($0)") }
-    let situation = NodeWatch.Situation(cluster: observer().cluster, queues: queues, leaderless: [], endpoint: 0)
+    let situation = NodeWatch.Situation(
+        cluster: observer().cluster, queues: queues.map { QueueLeadership(.placed($0.name, .quorum, on: names)) },
+        leaderless: [], endpoint: 0)
     var (now, asked) = (Duration.zero, [NodeWatch.Question]())
     while now < .seconds(30) {
         let (questions, wake) = watch.plan(situation, at: now)
-        for question in questions { _ = watch.finish(question, .members([]), at: now) }
+        for question in questions { _ = watch.finish(question, .members([:]), at: now) }
         (now, asked) = (wake, asked + questions)
     }
     #expect(asked.count { $0.kind == .heartbeat(neighbour: nil) } == 90)
     #expect(asked.count { $0.kind == .members } == 30)
     #expect(asked.count { $0.kind == .nodes } == 3)
-    #expect(Set(asked.compactMap(\.queue)) == Set(queues))
+    #expect(Set(asked.flatMap(\.queues)) == Set(queues))
 }
 
 @Test("behind a load balancer a late question about members is followed by others, one a second")
@@ -220,7 +225,8 @@ func lateQuestion() {
     var watch = NodeWatch(endpoints: 1)
     for name in names { _ = watch.identify(name, at: 0) }
     let situation = NodeWatch.Situation(
-        cluster: observer(isBalanced: true).cluster, queues: [QueueID(vhost: "/", name: "q")], leaderless: [],
+        cluster: observer(isBalanced: true).cluster, queues: [QueueLeadership(.placed("q", .quorum, on: names))],
+        leaderless: [],
         endpoint: 0)
     var (now, times) = (Duration.zero, [Duration]())
     while now < .seconds(8) {

@@ -98,7 +98,7 @@ import WarrenManagementModel
         rig.run(until: 0)
         let asked = rig.state.leadershipRequestedFor
         #expect(asked.count == 10 && asked.first?.name == "q11" && rig.state.watched == asked)
-        let report = FailoverReport(rig.state.clusterLog)
+        let report = FailoverReport(rig.state)
         #expect(report.queues.first?.name == "q11" && report.queues.first?.leader == nil)
         #expect(report.queues.dropFirst().allSatisfy { $0.leader == "up" })
     }

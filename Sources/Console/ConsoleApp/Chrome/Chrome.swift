@@ -47,6 +47,10 @@ extension ConsoleState {
             return [Footnote(TextWidth.cutEnd(words, size.columns - 2), .title), unknown].compactMap { $0 }
         }
         let step = isSnapshot ? nil : tour.map { Footnote($0.line(self), .title, hint: ":tour off") }
-        return [step, shownStatus?.footnote, unknown].compactMap { $0 }
+        var status = shownStatus
+        if let warning = status, warning.outcome == .warning {
+            status?.text = nodeNames.fit(warning.text, size.columns)
+        }
+        return [step, status?.footnote, unknown].compactMap { $0 }
     }
 }

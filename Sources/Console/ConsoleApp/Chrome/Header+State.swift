@@ -75,7 +75,8 @@ extension Header {
         if !nodes.isEmpty, monitor.cluster.hasAllNodes {
             let up = monitor.cluster.servingCount
             let role: ThemeRole =
-                nodes.contains(where: \.isAway) ? .critical : nodes.allSatisfy(\.isServing) ? .text : .warning
+                nodes.contains(where: \.isAway)
+                ? .critical : nodes.allSatisfy(\.isServing) && !monitor.cluster.isOutOfContact ? .text : .warning
             pieces.append(Piece(text: "nodes \(up)/\(nodes.count)", role: role))
         }
         if !brevity.contains(.addresses), let more = context == nil ? state.ownAMQPAddress : monitor.endpoint {
@@ -94,9 +95,10 @@ extension Header {
         var pieces: [Piece] = []
         if let first = ofNodes.first, let severity = ofNodes.map(\.severity).max() {
             let name = TextWidth.cutMiddle(state.nodeNames.fit(state.brief(first), 26), 26)
-            let summary =
-                monitor.cluster.lacksMajority ? "no majority" : "\(ofNodes.count) alarms"
-            pieces.append(Piece(text: "\(severity.sign) " + (ofNodes.count == 1 ? name : summary), role: severity.role))
+            let several =
+                ofNodes.allSatisfy { $0.kind == .alarm } ? "\(ofNodes.count) alarms" : "\(ofNodes.count) node problems"
+            let summary = ofNodes.count == 1 ? name : monitor.cluster.absentNodes ?? several
+            pieces.append(Piece(text: "\(severity.sign) \(summary)", role: severity.role))
         }
         pieces += verdict.counts { !$0.problem.kind.isOfCluster }.map {
             Piece(text: "\($0.severity.sign) \(isShort ? $0.count.grouped : $0.text)", role: $0.severity.role)

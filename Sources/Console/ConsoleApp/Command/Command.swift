@@ -1,3 +1,5 @@
+import WarrenReports
+
 /// A command that was typed after `:`.
 enum Command: Hashable, Sendable {
     /// An action, by its name.
@@ -65,9 +67,8 @@ extension Command {
             guard let fault = Fault(words: argument) else { return nil }
             self = .fault(fault)
         case "goto":
-            let parts = argument.split(separator: ":", omittingEmptySubsequences: false).map { UInt8($0) ?? .max }
-            guard (2...3).contains(parts.count), parts[0] < 24, parts.allSatisfy({ $0 < 60 }) else { return nil }
-            self = .goto(zip(parts, [3_600, 60, 1]).reduce(0) { $0 + Int($1.0) * $1.1 })
+            guard let seconds = LocalClock.secondsOfDay(argument) else { return nil }
+            self = .goto(seconds)
         case "tour":
             guard ["on", "off"].contains(argument) else { return nil }
             self = .tour(argument == "on")

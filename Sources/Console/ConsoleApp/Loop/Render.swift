@@ -27,6 +27,8 @@ extension ConsoleState {
         return layout.panel.top(layout.panel.rows + 1 - max(1, rows))
     }
 
+    package var coveredRows: Int { ChromeLayout(size).panel.rows - panelArea(on: size).rows }
+
     /// Draws any panel into any area. The panel sees a state in which it is the open one, and has that size.
     func draw(_ panel: PanelID, in area: Rect, _ canvas: inout Canvas) {
         guard area.rows > 0 else { return }

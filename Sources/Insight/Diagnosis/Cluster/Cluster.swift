@@ -57,6 +57,13 @@ package struct Cluster: Hashable, Sendable, Codable {
     package var isDivided = false
     /// Whether the sides of a partition have stayed apart after the network came back (split brain).
     package var isSplit = false
+    /// Whether the console has just lost contact with all nodes, so that their states are only the last known ones.
+    package var isOutOfContact: Bool {
+        get { outOfContact == true }
+        set { outOfContact = newValue ? true : nil }
+    }
+    /// Recordings from before version 0.4 do not have it.
+    private var outOfContact: Bool?
 
     /// A cluster of which nothing is known.
     package init() {}
@@ -67,7 +74,7 @@ package struct Cluster: Hashable, Sendable, Codable {
     package var lacksMajority: Bool { hasAllNodes && !nodes.isEmpty && nodes.count(where: \.isAway) * 2 >= nodes.count }
 
     /// Whether the state of some node is not known.
-    package var hasUnknownNodes: Bool { nodes.contains { $0.state == .unknown } }
+    package var hasUnknownNodes: Bool { isOutOfContact || nodes.contains { $0.state == .unknown } }
 
     /// Whether the lists wait for a node, and no answer tells for which. RabbitMQ 3 lists a silent node as running.
     package var isWaitingForUnknownNode: Bool {

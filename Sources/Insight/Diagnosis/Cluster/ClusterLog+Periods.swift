@@ -83,6 +83,12 @@ extension ClusterLog {
             } else if case .link(_, _, let fault)? = event.fault {
                 if let open { periods[open].close(by: event) }
                 if fault != .heal { periods.append(Period(event, nil, until: now)) }
+            } else if case .node(let healed, .heal)? = event.fault {
+                // Healing a node heals all its links.
+                for place in periods.indices
+                where periods[place].end == nil && periods[place].begin.link?.contains(healed) == true {
+                    periods[place].close(by: event)
+                }
             }
         }
         return periods

@@ -96,7 +96,18 @@ package struct ClusterLog: Hashable, Sendable {
         clients = answer.clients
         merge(answer.events)
         setStates(answer.nodes.map { ($0.name, $0.state) })
-        update(answer.queues)
+        update(isPolled ? answer.queues : answer.queues.map(withoutMinority))
+    }
+
+    /// Warren lists a member as online while its node runs. But a node in a minority has closed its clients' connections.
+    private func withoutMinority(_ queue: ClusterTimeline.Queue) -> ClusterTimeline.Queue {
+        guard queue.type.needsMajority, queue.online.contains(where: { cluster[$0]?.state == .minority }) else {
+            return queue
+        }
+        var queue = queue
+        queue.online.removeAll { cluster[$0]?.state == .minority }
+        if QueueLeadership.isMinority(type: queue.type, online: queue.online, of: queue.members) { queue.leader = nil }
+        return queue
     }
 
     /// Notes a time that was not observed, if an answer does not reach back to the last one. To be called before merging it.

@@ -173,6 +173,14 @@ extension ClusterObserver {
             })
     }
 
+    /// Why a queue has no majority. Members that are cut off together may have one, and go on for the clients on their side.
+    private func lossOfMajority(among members: [String]) -> String {
+        let states = members.compactMap { cluster[$0]?.state }
+        let apart = states.count { $0 == .cutOff || $0 == .minority }
+        guard apart * 2 <= members.count else { return "\(apart) of its \(members.count) members are cut off" }
+        return "only \(states.count { $0 == .running }) of \(members.count) members up"
+    }
+
     /// Logs the change of one queue, if it has a new status.
     private mutating func update(at place: Int, to new: Judgement) {
         var queue = queues[place]
@@ -205,8 +213,9 @@ extension ClusterObserver {
         case .electing where old.status == .down: return
         case .electing, .down:
             if new.status == .down, report.needsMajority {
-                let up = report.members.count { log.cluster[$0]?.state == .running }
-                event.text = "only \(up) of \(report.members.count) members up"
+                event.text = lossOfMajority(among: report.members)
+                // The leader's own node may be well.
+                if let cause = new.cause, cluster[event.node]?.state == .running { event.node = cause.name }
             }
             if let cause = new.cause {
                 // Amid other trouble, the queue may have stopped before this node went away.

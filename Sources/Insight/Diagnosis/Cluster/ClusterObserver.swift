@@ -9,6 +9,11 @@ package struct ClusterObserver: Sendable {
     /// counts as not observed. Both grow with ``pace``.
     private static let (lifetime, maxSilence) = (20_000.0, 10_000.0)
 
+    /// A node that is only slow may not answer for this long.
+    private static let maxDelay = 5_000.0
+    /// An uptime is that of the last statistics, so the start that it gives may be off by up to this much.
+    private static let startError = 15_000.0
+
     package internal(set) var log = ClusterLog(isPolled: true)
     /// How long it takes until the list of nodes is read again, unless the nodes are asked one by one.
     package var pace = 0.0
@@ -23,8 +28,9 @@ package struct ClusterObserver: Sendable {
     private(set) var lastSeen: [String: (state: NodeState, at: Double, notedAt: Double)] = [:]
     /// When each node that does not run was last seen to run. One that was never seen to has no entry.
     private(set) var wellAt: [String: Double] = [:]
-    /// When each node was last seen not to run, and when it started by its uptime.
-    private var awayAt: [String: Double] = [:]
+    /// When each node was last seen to serve before a time in which nothing was observed.
+    private var servedUntil: [String: Double] = [:]
+    /// When each node started by its uptime, and when that uptime was asked for.
     private var starts: [String: (at: Double, seenAt: Double)] = [:]
     /// When each cut link was last seen to be so, and when that was last concluded.
     private var cutLinks: [NodeEvidence.Pair: (seenAt: Double, notedAt: Double)] = [:]
@@ -32,6 +38,8 @@ package struct ClusterObserver: Sendable {
     private var joining: [String: Double] = [:]
     /// When the last answer came; nil before the first, and while nothing is observed.
     private var heardAt: Double?
+    /// Whether a request has failed since then, and whether its connection was refused.
+    private var failure: Heartbeat?
     private var judgedAt = 0.0
     private var stateChangedAt: Double?
 
@@ -62,25 +70,47 @@ package struct ClusterObserver: Sendable {
         log.advance(to: now, wallClock: wallClock)
         if let heardAt, now - heardAt > Self.maxSilence + 2 * pace { loseSight(since: heardAt) }
         if now - judgedAt >= 1_000 { judge() }
+        judgeContact()
     }
 
     /// Notes an answer that says nothing about the nodes.
-    package mutating func hear() { heardAt = log.now }
+    package mutating func hear() {
+        heardAt = log.now
+        failure = nil
+        judgeContact()
+    }
+
+    /// Notes that the console has lost its connection to the broker.
+    package mutating func loseContact() {
+        failure = .refused
+        judgeContact()
+    }
+
+    /// Nothing is said about the present as soon as every node fails, which is long before that time counts as not observed.
+    private mutating func judgeContact() {
+        guard let heardAt, let failure, evidence.pulses.values.allSatisfy(\.fails) else {
+            if cluster.isOutOfContact { log.cluster.isOutOfContact = false }
+            return
+        }
+        log.cluster.isOutOfContact = failure != .silent || log.now - heardAt > Self.maxDelay
+    }
 
     package mutating func record(_ signal: NodeSignal) {
         guard signal.from >= blindAt, signal.isAnswered || heardAt != nil else { return }
-        if signal.isAnswered { hear() }
+        if signal.isAnswered { hear() } else if case .heartbeat(let answer) = signal.answer { failure = answer }
         let (names, wasListed, changedAt) = (evidence.names, evidence.listedAt != nil, evidence.changedAt)
         evidence.record(signal, known: cluster)
         if evidence.names != names { updateMembership(isNews: wasListed && evidence.alone.isEmpty, signal) }
-        if case .list(_, _, let statistics?) = signal.answer { findRestarts(statistics.uptimes, signal) }
         // Most heartbeats change nothing.
         if signal.answer != .heartbeat(.answers) || evidence.changedAt != changedAt { judge() }
+        if case .list(_, _, let statistics?) = signal.answer { findRestarts(statistics.uptimes, signal) }
+        judgeContact()
     }
 
     private mutating func loseSight(since heardAt: Double) {
         let since = max(heardAt, log.events.last?.at ?? 0)
         for node in cluster.nodes {
+            if node.isServing { servedUntil[node.name] = lastSeen[node.name]?.at }
             change(node, to: unknown(since: since, "is not observed: no node answers"), isQuiet: true)
         }
         updateQueues()
@@ -116,14 +146,24 @@ package struct ClusterObserver: Sendable {
         }
     }
 
-    /// The uptime of a node that has restarted between two looks begins again.
+    /// The uptime of a node that has restarted between two looks begins again. Its outage lies between the last time at which
+    /// it was seen to serve and the first time at which it was seen to serve again.
     private mutating func findRestarts(_ uptimes: [String: Int], _ signal: NodeSignal) {
         for (name, uptime) in uptimes.sorted(by: <) {
+            guard let node = cluster[name], node.isServing else { continue }
             let start = signal.to - Double(uptime)
-            guard let old = starts.updateValue((start, signal.from), forKey: name), start > old.seenAt - 5_000,
-                start > old.at + 15_000, start > (awayAt[name] ?? -.infinity) + 15_000, !isAsked || old.seenAt < blindAt
+            guard let old = starts.updateValue((start, signal.from), forKey: name), start > old.at + Self.startError,
+                start > old.seenAt - Self.maxDelay
             else { continue }
-            log.append(Event(at: min(start, signal.to), notBefore: old.seenAt, kind: .restarted, node: name))
+            // Between two polls, a node may already be starting when it is first missed.
+            let latestMiss = old.seenAt < blindAt ? start : start + Self.startError
+            let wasSeenAway = log.periods(ofNode: name).contains {
+                $0.state?.isAway == true && $0.from <= latestMiss && $0.end?.at ?? .infinity >= old.seenAt
+            }
+            guard !wasSeenAway else { continue }
+            let servedAt = max(old.seenAt, servedUntil[name].flatMap { $0 < start ? $0 : nil } ?? 0)
+            let backAt = node.since.flatMap { $0 > start ? $0 : nil } ?? signal.to
+            log.append(Event(at: backAt, notBefore: min(servedAt, backAt), kind: .restarted, node: name))
         }
     }
 
@@ -211,7 +251,6 @@ package struct ClusterObserver: Sendable {
             state, isNews ? verdict.seenAt : last?.at ?? 0, isNews ? log.now : last?.notedAt ?? log.now
         )
         guard state != .running else { return }
-        awayAt[old.name] = verdict.seenAt
         catchingUp.insert(old.name)
     }
 

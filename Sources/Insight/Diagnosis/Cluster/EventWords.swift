@@ -42,7 +42,9 @@ extension ClusterTimeline.Event {
         case .dataLost: base = "\(node) has lost its data, starts empty"
         case .joined: base = "joined the cluster"
         case .removed: base = "was removed from the cluster"
-        case .restarted: base = "restarted while it was not observed"
+        case .restarted:
+            let most = Figures.wholeAge(.milliseconds(min(at - earliest + 999, 1e12)))
+            return "has restarted, as its uptime shows; it was down for up to \(most)"
         case .split: base = "split brain: the network is back, but the two sides still run separately"
         case .observed: base = observation
         }
@@ -70,6 +72,7 @@ extension Incident {
         case (_, .link(_, _, .slow)?): return "has a slow link"
         case (.cut, _): return cause.isOfOneLink ? "lost a link" : "was cut off"
         case (.minority, _): return "lost its majority"
+        case (.restarted, _): return "restarted"
         case (.nodeDown, _): break
         default: return "lost its leader"
         }

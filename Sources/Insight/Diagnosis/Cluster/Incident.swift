@@ -10,6 +10,9 @@ package struct Incident: Hashable, Sendable {
     /// The earliest time at which the incident may have begun.
     package var earliest: Double { cause.earliest }
 
+    /// Where its picture begins. An unseen restart is dated by its end, so its picture begins when the node last served.
+    package var begin: Double { cause.kind == .restarted ? min(earliest, at) : at }
+
     /// Causes closer than this count as one incident, milliseconds: isolating a node cuts each of its links.
     static let sameCauseSpan = 100.0
     /// A leader or a majority that is lost within this time after an incident is a consequence of that incident, milliseconds.
@@ -18,7 +21,10 @@ package struct Incident: Hashable, Sendable {
     package static let (lead, reach) = (500.0, 1_500.0)
 
     /// A repair that ends within this time after an incident is shown in one picture with the incident, milliseconds.
-    package static let repairSpan = 20_000.0
+    /// A cluster that records its confirms keeps them for only a minute.
+    package static let repairSpan = 50_000.0
+    /// The events of one repair are at most this far apart.
+    fileprivate static let repairLength = 20_000.0
 
     /// Whether a leader on a node was lost shortly before a time.
     fileprivate func isOfLeader(_ node: String, before time: Double) -> Bool {
@@ -31,21 +37,38 @@ extension ClusterLog {
     /// was repaired yet.
     package func repair(after incident: Incident) -> ClosedRange<Double>? {
         let repairs = events.filter { $0.at > incident.at && [.nodeUp, .nodeServing, .healed].contains($0.kind) }
-        guard let last = repairs.last?.at, let first = repairs.first(where: { last - $0.at <= Incident.repairSpan })
+        guard let last = repairs.last?.at, let first = repairs.first(where: { last - $0.at <= Incident.repairLength })
         else { return nil }
         return first.at...last
     }
 
-    /// The queue whose leader and followers are shown unless the user chooses one: the replicated queue watched
-    /// longest. For a queue watched only since an incident, the earlier time is unknown.
+    /// The queue whose leader and followers are shown unless the user chooses one: a replicated queue whose leader has changed
+    /// in the newest incident, or else the one that was watched longest, because the earlier time of any other is unknown.
     package var defaultFocus: Queue? {
-        queues.filter(\.isReplicated).min { knownSince($0) ?? 0 < knownSince($1) ?? 0 } ?? queues.first
+        let replicated = queues.filter(\.isReplicated)
+        let since = incidents.last?.earliest ?? .infinity
+        let changes = events.filter { $0.at >= since && [.leaderLost, .leaderElected, .promoted].contains($0.kind) }
+        let changed = replicated.filter { queue in changes.contains { $0.isAbout(queue.id) } }
+        return (changed.isEmpty ? replicated : changed).min { knownSince($0) ?? 0 < knownSince($1) ?? 0 }
+            ?? queues.first
+    }
+
+    /// The restarts of an incident that only the uptimes of its nodes have shown; empty for any other incident.
+    package func restarts(in incident: Incident) -> [ClusterTimeline.Event] {
+        guard incident.cause.kind == .restarted else { return [] }
+        return events.filter { $0.kind == .restarted && $0.at >= incident.at && $0.earliest <= incident.at }
+    }
+
+    /// The unseen restart of the only node of a queue.
+    package func restart(of queue: Queue, in incident: Incident) -> ClusterTimeline.Event? {
+        restarts(in: incident).first { queue.members == [$0.node] }
     }
 
     /// Whether a queue is down, or was down after an incident: no member could take over.
     package func wasDown(_ queue: Queue, after incident: Incident?) -> Bool {
         if queue.leader == nil, !queue.isReplicated, !queue.isLeaderUnknown(at: now) { return true }
         guard let incident else { return false }
+        if restart(of: queue, in: incident) != nil { return true }
         return periods(of: queue).contains { $0.state == .down && ($0.end?.at ?? .infinity) >= incident.earliest }
     }
 
@@ -53,8 +76,17 @@ extension ClusterLog {
     package var incidents: [Incident] {
         var incidents: [Incident] = []
         var lastCause = -Double.infinity
+        let restarts = events.filter { $0.kind == .restarted }
         for event in events {
+            // While nodes come back one by one, they miss each other for a moment. That is the end of their restart.
+            let isPartOfRestart = restarts.contains {
+                $0.earliest < event.at && event.at <= $0.at + Incident.consequenceSpan
+            }
             switch event.kind {
+            case .restarted:
+                let isSame = incidents.last.map { $0.cause.kind == .restarted && event.earliest <= $0.at } == true
+                if !isSame { incidents.append(Incident(cause: event)) }
+            case _ where isPartOfRestart: break
             case .nodeDown where incidents.last?.isOfLeader(event.node, before: event.at) == true:
                 // Polls may show the new leader before they show that the old leader's node is down: this is the same
                 // incident.

@@ -59,7 +59,8 @@ extension NodeEvidence {
             }
             // Another node has just found it, and its next answer is awaited.
             let isAwaited = reports.contains { found in
-                found.isList == isList && !found.observer.isEmpty && found.observer != name && found.finds(name)
+                found.isList == isList && found.isOfMajority && !found.observer.isEmpty && found.observer != name
+                    && found.finds(name)
                     && last.from - found.from < (isInCutLink ? 12_000 : 2_000) && pulses[found.observer]?.fails != true
                     && !misses.contains { $0.observer == found.observer || $0.observer.isEmpty }
             }
@@ -74,11 +75,10 @@ extension NodeEvidence {
 
     /// The reports in which a node has had no majority since it last had one, oldest first.
     private func minorityReports(of name: String) -> [Report] {
-        guard reports.contains(where: { !$0.isOfMajority }) else { return [] }
+        guard reports.contains(where: { $0.standing == .minority }) else { return [] }
+        let decided = reports.filter { $0.standing != .undecided && $0.reaches[name]?.isMiss == false }
         return [false, true].flatMap { isList in
-            reports.reversed().filter { $0.isList == isList && $0.reaches[name]?.isMiss == false }.prefix {
-                !$0.isOfMajority
-            }
+            decided.reversed().filter { $0.isList == isList }.prefix { $0.standing == .minority }
         }.sorted { $0.from < $1.from }
     }
 
@@ -303,7 +303,8 @@ extension NodeEvidence {
                     }
                     guard let first = own.first, let last = own.last, now - last.to < 15_000 else { return nil }
                     let isFound = reports.contains {
-                        $0.isList == isList && $0.finds(node.name) && $0.from > first.from + Self.margin
+                        $0.isList == isList && $0.isOfMajority && $0.finds(node.name)
+                            && $0.from > first.from + Self.margin
                             && $0.to < max(last.from, last.to - Self.margin)
                     }
                     return isFound || isKnown ? (first.from, last.from) : nil

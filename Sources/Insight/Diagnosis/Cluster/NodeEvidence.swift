@@ -17,16 +17,26 @@ struct NodeEvidence: Sendable {
         var fails: Bool { answer == .refused || answer == .silent }
     }
 
-    /// One list of nodes, or one list of the members of a quorum queue.
+    /// One list of nodes, or the members of some quorum queues as one node has reached them at one time.
     struct Report: Sendable {
+        /// Which share of the cluster's nodes the observer reaches. A queue's majority is not the cluster's.
+        enum Standing {
+            /// Only such a report proves something against the nodes that it misses.
+            case majority
+            /// The observer may itself be cut off.
+            case minority
+            /// The report has too few of the nodes to tell.
+            case undecided
+        }
+
         /// Empty if it is not known.
         let observer: String
         let isList: Bool
         let from, to: Double
         let reaches: [String: NodeSignal.Reach]
-        /// False if the observer misses most of the nodes. Then it may be the one that is cut off, and proves nothing
-        /// against the others.
-        let isOfMajority: Bool
+        let standing: Standing
+
+        var isOfMajority: Bool { standing == .majority }
 
         /// RabbitMQ waits 5 s or more for a silent node, except in the status of a quorum queue on 4.3.
         var hasWaited: Bool { to - from > NodeEvidence.waitTime }
@@ -53,6 +63,8 @@ struct NodeEvidence: Sendable {
     private static let reportLifetime = 30_000.0
     /// The rate of a link compares two samples, which are 5 s apart and up to 5 s old.
     static let trafficAge = 10_000.0
+    /// A node that has answered a heartbeat within this time is alive. It gets one every second.
+    private static let pulseAge = 1_500.0
 
     /// The nodes of the last list, or else the members of quorum queues.
     private(set) var names: Set<String> = []
@@ -189,6 +201,21 @@ struct NodeEvidence: Sendable {
         }
     }
 
+    private func standing(of reaches: [String: NodeSignal.Reach], isList: Bool, at time: Double) -> Report.Standing {
+        let size = isList ? reaches.count : names.union(reaches.keys).count
+        let missed = reaches.filter(\.value.isMiss).keys
+        let found = reaches.filter { !$0.value.isMiss }.keys
+        if found.count * 2 > size { return .majority }
+        if missed.count * 2 > size { return .minority }
+        guard reaches.count == size else { return .undecided }
+        // One half misses the other. It is believed only while that half gives no sign of life.
+        let isOtherHalfAlive = missed.contains { name in
+            let answers = pulses[name].map { !$0.fails && time - $0.askedAt < Self.pulseAge } == true
+            return answers || reports.contains { $0.finds(name) && found.contains(where: $0.misses) }
+        }
+        return isOtherHalfAlive ? .minority : .majority
+    }
+
     @discardableResult
     private mutating func add(_ reaches: [String: NodeSignal.Reach], _ signal: NodeSignal, isList: Bool) -> Report {
         let found = reaches.filter { !$0.value.isMiss }.keys
@@ -196,7 +223,7 @@ struct NodeEvidence: Sendable {
         let observer = signal.node.isEmpty && found.count == 1 && reaches.count >= names.count ? found.first : nil
         let report = Report(
             observer: observer ?? signal.node, isList: isList, from: signal.from, to: signal.to, reaches: reaches,
-            isOfMajority: found.count * 2 >= reaches.count)
+            standing: standing(of: reaches, isList: isList, at: signal.from))
         let earlier = reports.indices.filter { reports[$0].observer == report.observer && reports[$0].isList == isList }
         // Behind a load balancer different answers may take turns, and the queues may have different members.
         let compared = earlier.suffix(report.observer.isEmpty ? 6 : 1).map { reports[$0] }
@@ -216,7 +243,9 @@ struct NodeEvidence: Sendable {
                 stopped[name] = reach == .stopped ? (stopped[name]?.lowerBound ?? report.from)...report.from : nil
             }
             guard report.finds(name) else { continue }
-            if report.isOfMajority, reach == .up { foundAt[name] = max(foundAt[name] ?? 0, report.from) }
+            // A half may be believed about the other half, but does not show that its own nodes have a majority.
+            let isHalf = found.count * 2 == reaches.count
+            if report.isOfMajority, !isHalf, reach == .up { foundAt[name] = max(foundAt[name] ?? 0, report.from) }
             if isList ? name == report.observer : reach == .up {
                 provenAt[name] = max(provenAt[name] ?? 0, report.from)
                 if report.from > alone[name]?.upperBound ?? .infinity { alone[name] = nil }
@@ -231,5 +260,12 @@ struct NodeEvidence: Sendable {
 
 extension NodeSignal {
     /// Whether it shows that the console reaches the broker.
-    var isAnswered: Bool { answer != .heartbeat(.refused) && answer != .heartbeat(.silent) }
+    var isAnswered: Bool {
+        switch answer {
+        case .heartbeat(.refused), .heartbeat(.silent): false
+        // A load balancer answers so when it has no node left.
+        case .heartbeat(.outOfService): !node.isEmpty
+        case .heartbeat(.answers), .members, .list: true
+        }
+    }
 }

@@ -27,7 +27,7 @@ package struct NodeSignal: Hashable, Sendable, Codable {
     package enum Answer: Hashable, Sendable, Codable {
         /// Whether it serves.
         case heartbeat(Heartbeat)
-        /// The members of a quorum queue. Before 4.3, RabbitMQ names none if the node of one is gone.
+        /// The members of one or more quorum queues. Before 4.3, RabbitMQ names none if the node of one is gone.
         case members([String: Reach])
         /// The list of nodes, and those of them that are marked as drained.
         case list([String: Reach], drained: [String], statistics: Statistics? = nil)
@@ -47,8 +47,20 @@ package struct NodeSignal: Hashable, Sendable, Codable {
 }
 
 extension NodeSignal.Answer {
-    package init(_ members: [ReplicaStatus]) {
-        self = .members(Dictionary(members.map { ($0.node, NodeSignal.Reach($0)) }) { $1 })
+    /// Joins what one node has answered at the same time about several queues. A node counts as reached if any of its members is.
+    ///
+    /// - Parameter observer: The node that has answered; empty if that is not known.
+    package init(_ statuses: [[ReplicaStatus]], by observer: String) {
+        let bestFirst: [NodeSignal.Reach] = [.up, .stopped, .silent, .gone]
+        // A queue that is being deleted has stopped all its members.
+        let telling = statuses.filter { $0.contains(where: \.isUp) || $0.allSatisfy { NodeSignal.Reach($0).isMiss } }
+        var reaches = Dictionary(telling.joined().map { ($0.node, NodeSignal.Reach($0)) }) { one, other in
+            bestFirst.first { $0 == one || $0 == other } ?? one
+        }
+        if !observer.isEmpty, reaches[observer] == nil { reaches[observer] = .up }
+        // No members at all would mean that the request has failed.
+        self = .members(
+            telling.isEmpty ? Dictionary(statuses.joined().map { ($0.node, NodeSignal.Reach($0)) }) { $1 } : reaches)
     }
 
     package init(_ nodes: [NodeInfo]) {

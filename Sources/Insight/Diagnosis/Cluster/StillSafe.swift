@@ -1,74 +1,101 @@
-import WarrenManagementModel
+package import WarrenManagementModel
 
 /// Whether a majority of the nodes is up, and which queues one more failure would stop.
 package struct StillSafe: Sendable {
     /// Nodes that serve.
-    package var up: Int
+    package let up: Int
     /// All nodes.
-    package var total: Int
+    package let total: Int
     /// Queues that cannot serve clients: their only node, or too many of their members, are down.
-    package var stopped: [String]
+    private var stopped: [String] = []
     /// Those of the stopped queues that have lost their majority.
-    package var inMinority: [String]
+    package private(set) var inMinority: [String] = []
     /// Replicated queues that one more failure would stop.
-    package var next: [String]
+    private var next: [String] = []
     /// Queues without replicas, each with its node.
-    package var alone: [(queue: String, node: String)]
-    /// Messages lost so far; nil if nothing counts them.
-    package var lost: Int?
-    private let countsOnlyProbe: Bool
-    /// Why counting nodes proves nothing; nil if it does.
-    private let doubt: String?
-    private let hasUnknownNodes, hasAllNodes: Bool
+    private var alone: [(queue: String, node: String)] = []
+    /// Streams with several replicas, of which no answer shows that they have caught up.
+    private var streams: [String] = []
+    private let cluster: Cluster
+    private let hasAllQueues: Bool
 
     /// Whether the nodes that serve are a majority.
     package var hasMajority: Bool { up * 2 > total }
-    /// Whether it promises anything: the nodes are known, are a majority, and reach each other.
+    /// Whether it promises anything: the nodes are known, are a majority and reach each other, and no queue has lost its majority.
     package var isSafe: Bool { total > 1 && hasMajority && !hasUnknownNodes && doubt == nil && inMinority.isEmpty }
 
     /// Evaluates the present of a log.
-    package init(_ recording: ClusterLog) {
-        let cluster = recording.cluster
-        let serving = cluster.nodes.filter(\.isServing).map(\.name)
-        (up, total) = (serving.count, cluster.nodes.count)
-        hasUnknownNodes = cluster.nodes.contains { !$0.isServing && !$0.isAway }
-        hasAllNodes = cluster.hasAllNodes
-        doubt =
-            if cluster.isSplit {
-                "Split brain: restarting a side loses the messages that only it has."
-            } else if cluster.cutLinks.contains(where: { $0.between.allSatisfy(serving.contains) }) {
-                "A link is cut: queues may stall."
-            } else if !cluster.hasAllNodes {
-                "Only the nodes of the watched quorum queues are known."
-            } else {
-                cluster.unconfirmedLinks.first.map { "It is not known whether \($0[0]) and \($0[1]) reach each other." }
-            }
-        stopped = []
-        inMinority = recording.queues.filter(\.isInMinority).map(\.id.name)
-        next = []
-        alone = []
-        (lost, countsOnlyProbe) = (recording.clients?.lost, recording.isPolled)
-        for queue in recording.queues {
-            let online = queue.online.count
-            switch queue.type {
-            case .quorum, .stream:
-                let needed = queue.members.count / 2 + 1
-                if online < needed {
-                    stopped.append(queue.id.name)
-                } else if online == needed {
-                    next.append(queue.id.name)
-                }
-            case .mirrored:
-                if online == 0 { stopped.append(queue.id.name) } else if online == 1 { next.append(queue.id.name) }
-            default:
-                guard let node = queue.leader ?? queue.members.first else { continue }
-                if !serving.contains(node), queue.leader == nil {
-                    stopped.append(queue.id.name)
-                } else {
-                    alone.append((queue.id.name, node))
-                }
-            }
+    ///
+    /// - Parameters:
+    ///   - listed: The queues of the last list. For those that are watched, the log is newer.
+    ///   - hasAllQueues: Whether that list has every queue of the broker.
+    package init(_ log: ClusterLog, listed: [QueueInfo] = [], hasAllQueues: Bool = true) {
+        cluster = log.cluster
+        up = cluster.nodes.count(where: \.isServing)
+        total = cluster.nodes.count
+        self.hasAllQueues = hasAllQueues
+        for queue in log.queues {
+            let isHomeAway =
+                !queue.isReplicated && queue.leader == nil
+                && !queue.members.contains { log.cluster[$0]?.isServing == true }
+            let online = queue.isReplicated ? queue.online : queue.members
+            add(
+                queue.id.name, queue.type, members: queue.members, online: isHomeAway ? [] : online,
+                isInMinority: queue.isInMinority)
         }
+        let watched = Set(log.queues.map(\.id))
+        for queue in listed where queue.exclusive != true && !watched.contains(queue.id) {
+            let placed = QueueLeadership(queue)
+            guard placed.members.allSatisfy({ log.cluster[$0] != nil }) else { continue }
+            // A list is some seconds old, so only the states of the nodes may say that a queue has stopped.
+            let possible = placed.members.filter {
+                placed.needsMajority ? log.cluster[$0]?.state == .running : log.cluster[$0]?.isAway == false
+            }
+            let isInMinority = QueueLeadership.isMinority(type: placed.type, online: possible, of: placed.members)
+            add(queue.name, placed.type, members: placed.members, online: possible, isInMinority: isInMinority)
+        }
+    }
+
+    private mutating func add(
+        _ name: String, _ type: QueueType, members: [String], online: [String], isInMinority: Bool
+    ) {
+        guard let home = members.first else { return }
+        if isInMinority { inMinority.append(name) }
+        if type == .stream, members.count > 1 { streams.append(name) }
+        let needed = type.needsMajority ? members.count / 2 + 1 : 1
+        if online.count < needed {
+            stopped.append(name)
+        } else if type == .classic, members.count == 1 {
+            alone.append((name, home))
+        } else if online.count == needed {
+            next.append(name)
+        }
+    }
+
+    private var hasUnknownNodes: Bool {
+        cluster.isOutOfContact || cluster.nodes.contains { !$0.isServing && !$0.isAway }
+    }
+
+    /// Why counting nodes proves nothing; nil if it does.
+    private var doubt: String? {
+        let serving = cluster.nodes.filter(\.isServing).map(\.name)
+        if cluster.isSplit { return "Split brain: restarting a side loses the messages that only it has." }
+        if cluster.cutLinks.contains(where: { $0.between.allSatisfy(serving.contains) }) {
+            return "A link is cut: queues may stall."
+        }
+        if !cluster.hasAllNodes { return "Only the nodes of the watched quorum queues are known." }
+        if let link = cluster.unconfirmedLinks.first {
+            return "It is not known whether \(link[0]) and \(link[1]) reach each other."
+        }
+        guard cluster.nodes.contains(where: { $0.state != .running }) else { return nil }
+        if let streamWarning { return streamWarning }
+        return hasAllQueues ? nil : "Not all queues were read, so some may have stopped."
+    }
+
+    private var streamWarning: String? {
+        streams.isEmpty
+            ? nil
+            : "Only rabbitmq-streams stream_status shows whether the replicas of \(streams.listed) have caught up."
     }
 
     /// The whole text.
@@ -79,49 +106,43 @@ package struct StillSafe: Sendable {
 
     private func text(isFull: Bool) -> String {
         guard total > 0 else { return "No data about the nodes yet." }
+        guard !cluster.isOutOfContact else { return "Safety is unknown: no node answers." }
         guard !hasUnknownNodes else { return "Safety is unknown: \(up) of \(total) nodes are known to be up." }
         guard total > 1 else {
             return "Single node: all queues stop while it is down. A cluster of three survives one failure."
         }
         guard hasMajority else {
-            return "\(up) of \(total) is not a majority: quorum queues and declarations are stopped"
-                + (losses ?? "; confirmed messages are kept.")
+            // A queue with all its members on the nodes that are left goes on.
+            let subject = inMinority.isEmpty || next.isEmpty ? "quorum queues" : inMinority.listed
+            return
+                "\(up) of \(total) is not a majority: \(subject) and declarations are stopped; confirmed messages are kept."
         }
         guard inMinority.isEmpty else {
             return
-                "\(up) of \(total) nodes are up, but too few members of \(Self.list(inMinority)) are: no confirms until "
-                + "a majority is back."
+                "\(up) of \(total) nodes serve, but they hold too few members of \(inMinority.listed): no confirms through them "
+                + "until a majority is back."
         }
-        var sentence = doubt ?? (isFull ? "Still safe: \(up) of \(total) is a majority." : "Still safe.")
-        if isFull, !stopped.isEmpty { sentence += " Stopped: \(Self.list(stopped))." }
-        let losesMajority = hasAllNodes && (up - 1) * 2 <= total
+        let verdict = doubt ?? (isFull ? "Still safe: \(up) of \(total) is a majority." : "Still safe.")
+        let stoppedQueues = isFull && !stopped.isEmpty ? "Stopped: \(stopped.listed)." : nil
+        return [verdict, stoppedQueues, outlook(isFull: isFull)].compactMap { $0 }.joined(separator: " ")
+    }
+
+    /// What one more failure would do.
+    private func outlook(isFull: Bool) -> String {
+        let losesMajority = cluster.hasAllNodes && (up - 1) * 2 <= total
         if losesMajority || !next.isEmpty {
-            sentence += " If one more node fails, " + (next.isEmpty ? "the cluster" : Self.list(next))
-            sentence += next.count > 1 ? " stop" : " stops"
-            sentence += losses ?? "."
-        } else if doubt != nil {
-            sentence += " If a node fails, replicated queues may stop."
-        } else {
-            sentence += " If one node fails, no replicated queue stops."
-            if isFull, let first = alone.first {
-                sentence +=
-                    alone.count == 1
-                    ? " \(first.queue) is stored only on \(first.node)."
-                    : " \(Self.list(alone.map(\.queue))) have no replica."
-            }
+            let subject = next.isEmpty ? "the cluster" : next.listed
+            return "If one more node fails, \(subject) \(next.count > 1 ? "stop" : "stops")."
         }
-        return sentence
+        guard doubt == nil else { return "If a node fails, replicated queues may stop." }
+        let kind = streams.isEmpty ? "replicated" : "quorum"
+        let promise = "If one node fails, no \(kind) queue \(hasAllQueues ? "" : "that was read ")stops."
+        return [promise, streamWarning, isFull ? unreplicated : nil].compactMap { $0 }.joined(separator: " ")
     }
 
-    /// The end of a sentence, with the number of messages lost so far; nil if nothing counts them.
-    private var losses: String? {
-        guard let lost else { return nil }
-        if countsOnlyProbe { return "; the probe has lost \(lost == 0 ? "nothing" : "\(lost)")." }
-        return lost == 0 ? "; nothing is lost." : "; \(lost) lost so far."
-    }
-
-    private static func list(_ names: [String]) -> String {
-        guard names.count > 2 else { return names.joined(separator: " and ") }
-        return names.prefix(2).joined(separator: ", ") + " and \((names.count - 2).counting("other watched queue"))"
+    private var unreplicated: String? {
+        guard let first = alone.first else { return nil }
+        return alone.count == 1
+            ? "\(first.queue) is stored only on \(first.node)." : "\(alone.map(\.queue).listed) have no replica."
     }
 }

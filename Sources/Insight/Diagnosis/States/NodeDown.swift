@@ -63,7 +63,10 @@ struct NodeDown: Rule {
         }
         if node.state == .degraded { return "Its quorum queues can tolerate one less failure." }
         if serving * 2 > nodes {
-            return "Quorum queues continue with their other members."
+            return
+                (away > 1
+                ? "A quorum queue continues only if most of its members are on the other nodes."
+                : "Quorum queues continue with their other members.")
                 + (node.state == .draining ? "" : " Classic queues on this node are unavailable.")
         }
         return away * 2 >= nodes ? "Without a majority, quorum queues and topology changes are blocked." : nil

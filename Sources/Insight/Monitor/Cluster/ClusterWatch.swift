@@ -110,7 +110,7 @@ struct ClusterWatch: Sendable {
         if takePrecautions(&contact, hasReplicatedQueues: !queues.isEmpty, at: now) { plan.startsOver = true }
         guard !scheduler.isPaused else { return plan }
         let situation = NodeWatch.Situation(
-            cluster: cluster, changedAt: observer.changedAt.map(Duration.milliseconds), queues: queues.map(\.id),
+            cluster: cluster, changedAt: observer.changedAt.map(Duration.milliseconds), queues: queues,
             leaderless: queues.filter { $0.leader == nil }.map(\.id), endpoint: contact.endpoint, isListLate: isLate,
             isFirstLook: isFirstLook, needsIdentity: isFirstLook && identity == nil, roundTrip: scheduler.link.roundTrip
         )
@@ -169,6 +169,8 @@ struct ClusterWatch: Sendable {
     /// is dropped: the new endpoint sends it again, with a clock that may differ.
     mutating func leaveEndpoint(_ state: inout MonitorState) {
         timelineAskedAt = nil
+        // Where the nodes are asked one by one, their heartbeats tell.
+        if !observer.isAsked { observer.loseContact() }
         guard state.endpoints.count > 1 else { return }
         state.faults.value = nil
         state.leadership.value = nil
@@ -277,13 +279,12 @@ struct ClusterWatch: Sendable {
             record(
                 NodeSignal.Answer(nodes), by: node(at: question.endpoint, missing: missed), during: askedAt...now,
                 &state)
-        case .members(let members):
-            let missed = members.filter { NodeSignal.Reach($0).isMiss }.map(\.node)
-            record(
-                NodeSignal.Answer(members), by: node(at: question.endpoint, missing: missed), during: askedAt...now,
-                &state)
+        case .members(let statuses):
+            let missed = statuses.values.joined().filter { NodeSignal.Reach($0).isMiss }.map(\.node)
+            let asked = node(at: question.endpoint, missing: missed)
+            record(NodeSignal.Answer(Array(statuses.values), by: asked), by: asked, during: askedAt...now, &state)
             membersReadAt = now
-            if let id = question.queue, watched.contains(id) { observer.record(members, of: id, from: from) }
+            for id in watched { if let members = statuses[id] { observer.record(members, of: id, from: from) } }
         case .terms(let terms): observer.record(terms: terms, from: from)
         case .depths(let entries): keep(depths: entries, &state, at: now)
         case .failed(.server(500, _)?) where question.kind == .members:

@@ -5,8 +5,8 @@ import WarrenManagementModel
 /// Decides which node to ask what, and when. A pure state machine beside the ``Scheduler``, whose limits do not hold it back.
 ///
 /// - Every node gets a heartbeat each second: at its own URL, or else at the address that its listener gives.
-/// - In calm, one node a second is asked for the members of one quorum queue. Without such a queue, each node is asked for
-///   its list of nodes every 5 s.
+/// - In calm, one node a second is asked for the members of as few quorum queues as have a member on every node. Without such
+///   queues, each node is asked for its list of nodes every 5 s.
 /// - After a change, or while an answer is late, every node is asked for both, and Raft's terms show the elections.
 /// - One question of each kind to each node is in flight at most. Where it is not known who answers, a late question may
 ///   have gone to the silent node itself, so others follow.
@@ -19,7 +19,7 @@ struct NodeWatch: Sendable {
             case heartbeat(neighbour: String?)
             /// What the broker is, for a console that has had no overview yet.
             case identity
-            /// The members of `queue`, or else of any quorum queue.
+            /// The members of `queues`, all asked for at once, or else those of any quorum queue.
             case members
             /// The list of nodes without its statistics.
             case nodes
@@ -31,14 +31,14 @@ struct NodeWatch: Sendable {
         let endpoint: Int
         /// Above 0 for a question beside a late one of the same kind.
         var extra = 0
-        var queue: QueueID?
+        var queues: [QueueID] = []
         var nodes: [String] = []
     }
 
     enum Answer: Sendable {
         case site(node: String?, neighbours: [String])
         case heartbeat(Heartbeat)
-        case members([ReplicaStatus])
+        case members([QueueID: [ReplicaStatus]])
         case terms([QueueID: Int])
         case depths([QueueCounts.Entry])
         case identity(EndpointCapabilities)
@@ -53,7 +53,7 @@ struct NodeWatch: Sendable {
         /// When an answer or a state last changed.
         var changedAt: Duration?
         /// The quorum queues whose members can be asked for, and those of them that wait for a leader.
-        var queues: [QueueID]
+        var queues: [QueueLeadership]
         var leaderless: [QueueID]
         /// The endpoint that the scheduler uses.
         var endpoint: Int
@@ -210,25 +210,26 @@ struct NodeWatch: Sendable {
             isLate || sinceChange < Self.alertTime || cluster.hasHangingLists || cluster.isDivided
             || !cluster.cutLinks.isEmpty
         let isElecting = sinceChange < Self.alertTime && !situation.leaderless.isEmpty && getsMembers
-        let hasMembers = !situation.queues.isEmpty && getsMembers
         for index in open.sorted(by: { askedAt(.members, $0) < askedAt(.members, $1) }) {
-            let calm: Duration = hasMembers ? .seconds(30) : .seconds(5)
+            let queues = nextQueues(situation, at: index, isElecting: isElecting)
+            let covered = Set(queues.flatMap(\.members) + [node(at: index)].compactMap { $0 })
+            let coversAll = getsMembers && !queues.isEmpty && covered.isSuperset(of: cluster.nodes.map(\.name))
+            let calm: Duration = coversAll ? .seconds(30) : .seconds(5)
             askBesideLate(Question(kind: .nodes, endpoint: index), every: isAlert ? pace : calm, &plan)
             if let last = membersAskedAt, !isAlert, now < last + Self.interval {
                 plan.wake = min(plan.wake, last + Self.interval)
                 continue
             }
-            let queue = nextQueue(situation, isElecting: isElecting)
-            guard queue != nil || situation.isFirstLook,
+            guard !queues.isEmpty || situation.isFirstLook,
                 askBesideLate(
-                    Question(kind: .members, endpoint: index, queue: queue),
+                    Question(kind: .members, endpoint: index, queues: queues.map(\.id)),
                     every: isElecting ? Self.shortInterval : pace,
                     &plan)
             else { continue }
             membersAskedAt = now
-            if let queue { queuesAskedAt[queue] = now }
+            for queue in queues { queuesAskedAt[queue.id] = now }
         }
-        queuesAskedAt = queuesAskedAt.filter { situation.queues.contains($0.key) }
+        queuesAskedAt = queuesAskedAt.filter { id, _ in situation.queues.contains { $0.id == id } }
         let running = cluster.nodes.filter { $0.state == .running }.map(\.name)
         if !situation.queues.isEmpty, isElecting || (isLate && !cluster.hasHangingLists) {
             // A majority elects, so one of any two nodes that run soon knows the new term.
@@ -298,11 +299,52 @@ struct NodeWatch: Sendable {
         slots[Lane(Question(kind: kind, endpoint: endpoint))]?.askedAt ?? .seconds(-1)
     }
 
-    /// The queue that has waited longest, during an election among those without a leader.
-    private func nextQueue(_ situation: Situation, isElecting: Bool) -> QueueID? {
-        (isElecting ? situation.leaderless : situation.queues).min {
-            queuesAskedAt[$0] ?? .seconds(-1) < queuesAskedAt[$1] ?? .seconds(-1)
+    /// The queue that has waited longest, during an election among those without a leader, and then others until every node has
+    /// a member. Behind a load balancer each answer may come from another node, so that they could not be joined.
+    private func nextQueues(_ situation: Situation, at endpoint: Int, isElecting: Bool) -> [QueueLeadership] {
+        let waiting = situation.queues.sorted {
+            queuesAskedAt[$0.id] ?? .seconds(-1) < queuesAskedAt[$1.id] ?? .seconds(-1)
         }
+        guard let first = waiting.first(where: { !isElecting || situation.leaderless.contains($0.id) }) else {
+            return []
+        }
+        guard let observer = node(at: endpoint) else { return [first] }
+        return [first] + waiting.covering(\.members, beside: first.members + [observer])
+    }
+}
+
+extension Array {
+    /// Few of the queues that together have a member on every node on which any of them has one. Earlier ones are preferred.
+    ///
+    /// - Parameter covered: The nodes that need no further queue.
+    func covering(_ members: (Element) -> [String], beside covered: [String] = []) -> [Element] {
+        var missing = Set(flatMap(members)).subtracting(covered)
+        var chosen: [Element] = []
+        func gain(_ queue: Element) -> Int { members(queue).count(where: missing.contains) }
+        while !missing.isEmpty, let best = self.min(by: { gain($0) > gain($1) }) {
+            chosen.append(best)
+            missing.subtract(members(best))
+        }
+        return chosen
+    }
+}
+
+extension NodeWatch.Answer {
+    /// Joins the statuses of several quorum queues. A queue that was deleted or has not answered is left out.
+    ///
+    /// - Throws: The broker's error if it has failed for any queue, and otherwise the first error if no queue has answered.
+    init(joining results: [(QueueID, Result<[ReplicaStatus], EndpointError>)]) throws(EndpointError) {
+        var statuses: [QueueID: [ReplicaStatus]] = [:]
+        var errors: [EndpointError] = []
+        for (queue, result) in results {
+            switch result {
+            case .success(let members): statuses[queue] = members
+            case .failure(.server(500, let reason)): throw .server(status: 500, reason: reason)
+            case .failure(let error): errors.append(error)
+            }
+        }
+        if statuses.isEmpty, let error = errors.first { throw error }
+        self = .members(statuses)
     }
 }
 
@@ -317,12 +359,17 @@ extension NodeWatch.Question {
             case .identity: return .identity(try await endpoint.identity())
             case .nodes: return .nodes(try await endpoint.bareNodes())
             case .members:
-                if let queue { return .members(try await endpoint.members(of: queue)) }
+                guard queues.isEmpty else {
+                    let results = await queues.mapAtOnce { queue throws(EndpointError) in
+                        try await endpoint.members(of: queue)
+                    }
+                    return try NodeWatch.Answer(joining: Array(zip(queues, results)))
+                }
                 // Prometheus also names the queues of vhosts that are closed to the user, so one of each is tried.
                 for queue in await endpoint.quorumQueues().uniqued(on: \.vhost.exact).prefix(5) {
                     do throws(EndpointError) {
                         let members = try await endpoint.members(of: queue)
-                        if members.count > 1 { return .members(members) }
+                        if members.count > 1 { return .members([queue: members]) }
                     } catch let error where !error.isUnanswered {
                         continue
                     }

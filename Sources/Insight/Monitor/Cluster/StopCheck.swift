@@ -1,76 +1,237 @@
+import WarrenBasics
 import WarrenDiagnosis
-package import WarrenManagementModel
+import WarrenManagementModel
 
-/// Whether a node may be stopped now, as for an upgrade.
+/// Whether a node may be stopped now, as for an upgrade. It may if there is no objection.
 package struct StopCheck: Hashable, Sendable {
-    /// What stopping the node would do. A member that has not caught up counts as missing.
-    package let impact: FaultImpact
-    /// Why ``impact`` may be worse than it seems; nil if the evidence is complete, fresh and agrees.
-    package let doubt: String?
+    /// The answers other than yes, the strongest first. The raw values are those of `warren check --safe-to-stop`.
+    package enum Answer: String, CaseIterable, Sendable {
+        /// The cluster or a queue would lose its majority.
+        case no
+        /// It would now, but a node is on its way back, or has failed too recently to be relied on.
+        case wait
+        /// The evidence is incomplete, old or contradictory.
+        case unknown
+        /// Some queues have no replica on another node.
+        case unavailable
+    }
+
+    /// An objection that an operator may accept. The raw values are those of `--accept`.
+    package enum Risk: String, CaseIterable, Sendable {
+        case unavailableQueues = "unavailable-queues"
+        case transientQueues = "transient-queues"
+        case unverifiedStreams = "unverified-streams"
+        case unverifiedQuorumQueues = "unverified-quorum-queues"
+    }
+
+    /// One reason not to stop the node.
+    package struct Objection: Hashable, Sendable {
+        package let answer: Answer
+        /// A clause without a capital letter or a full stop.
+        package let reason: String
+        /// Nil if it cannot be accepted.
+        package var risk: Risk?
+        /// Whether the next answers of the broker may remove it, without any change in the cluster.
+        package var awaitsData = false
+    }
 
     /// How old the list of queues may be, however seldom it is read.
     private static let maxAge = Duration.seconds(20)
+    /// A list shows a change of the nodes this much later.
+    private static let listDelay = Duration.seconds(5)
+    /// A node that has failed is relied on again after this time for each of its recent failures, milliseconds.
+    private static let probation = 60_000.0
+    /// Failures are recent for this long, milliseconds.
+    private static let memory = 600_000.0
 
-    /// Checks the loaded queues. The logs of the members are known only for the watched ones.
-    package init(of node: String, _ state: MonitorState) {
-        let queues = Self.queues(state)
+    /// What stopping the node would do. A member that has not caught up counts as missing.
+    package let impact: FaultImpact
+    /// In the order of their answers.
+    package let objections: [Objection]
+
+    /// Checks the queues of a census; by default those that the console has loaded.
+    package init(of node: String, _ state: MonitorState, census: Sample<ReplicaCensus>? = nil) {
+        let census = census ?? state.loadedReplicas
+        let queues = census.value?.placedQueues ?? []
         // A node that starts or joins may never serve.
         let nodes = state.cluster.nodes.map { $0.state == .starting ? ClusterNode(name: $0.name, state: .down) : $0 }
-        impact = FaultImpact(
-            of: .node(node, .crash), queues: queues, nodes: nodes, links: state.cluster.cutLinks)
-        doubt = Self.doubt(about: node, queues, state)
+        let held = queues.filter { $0.members?.contains(node) != false }
+        impact = FaultImpact(of: .node(node, .crash), queues: held, nodes: nodes, links: state.cluster.cutLinks)
+        let objections =
+            [
+                Self.absence(of: node, state.cluster)
+                    ?? Self.lossOfMajority(impact, stopping: node, queues, state.cluster),
+                Self.unsteadiness(beside: node, state.clusterLog), Self.doubt(about: node, census, state),
+            ].compactMap { $0 }
+            + Self.unverified(held, census.value) + Self.unavailability(impact)
+        self.objections = Answer.allCases.flatMap { answer in objections.filter { $0.answer == answer } }
     }
 
-    private static func doubt(about node: String, _ queues: [QueueInfo], _ state: MonitorState) -> String? {
+    /// What a node still lacks after a restart. There is no objection once it serves, and all its members have caught up.
+    package static func lag(of node: String, _ state: MonitorState, census: Sample<ReplicaCensus>) -> [Objection] {
+        let nodeState = state.cluster[node]?.state ?? .unknown
+        guard nodeState == .running else { return [Objection(answer: .wait, reason: "it is \(nodeState.rawValue)")] }
+        let held = (census.value?.placedQueues ?? []).filter { $0.members?.contains(node) != false }
+        let behind = Self.behind(on: node, held)
+        let lag =
+            behind.isEmpty ? nil : Objection(answer: .wait, reason: "its members of \(behind.names) have not caught up")
+        return [lag, gap(in: census, state)].compactMap { $0 } + unverified(held, census.value)
+    }
+
+    // MARK: The nodes
+
+    private static func absence(of node: String, _ cluster: Cluster) -> Objection? {
+        if cluster.nodes.count == 1, cluster.hasAllNodes {
+            return Objection(answer: .no, reason: "it is the only node")
+        }
+        guard let found = cluster[node], found.isAway else { return nil }
+        return Objection(answer: found.state == .starting ? .wait : .no, reason: "it is \(found.state.rawValue) now")
+    }
+
+    private static func lossOfMajority(
+        _ impact: FaultImpact, stopping node: String, _ queues: [QueueInfo], _ cluster: Cluster
+    ) -> Objection? {
+        let others = cluster.nodes.filter { $0.name != node }
+        let starting = others.first { $0.state == .starting }
+        if impact.stopsCluster {
+            guard let starting else { return Objection(answer: .no, reason: "the cluster would lose its majority") }
+            return Objection(
+                answer: .wait, reason: "the cluster would have no majority until \(starting.name) is serving")
+        }
+        let stopped = impact.losesMajority + impact.lacksMajority
+        guard !stopped.isEmpty else { return nil }
+        let affected = queues.filter { stopped.contains($0.id) }
+        let reason = "\(stopped.names) would have no majority"
+        guard
+            let returning = starting
+                ?? others.first(where: { $0.state == .running && !behind(on: $0.name, affected).isEmpty })
+        else { return Objection(answer: .no, reason: reason) }
+        return Objection(answer: .wait, reason: "\(reason), until \(returning.name) has caught up")
+    }
+
+    /// A node that has just been frozen or cut off is likely to be so again. One restart is no failure, because it may be planned.
+    private static func unsteadiness(beside node: String, _ log: ClusterLog) -> Objection? {
+        for other in log.nodes where other.name != node && other.isServing {
+            let recent = log.periods(ofNode: other.name).filter { log.now - $0.until < memory }
+            let failures = recent.filter { [.silent, .cutOff, .minority, .paused].contains($0.state) }
+            let crashes = recent.filter { [.down, .crashed].contains($0.state) }
+            let counted = failures + crashes.dropFirst()
+            // One failure may pass through several states.
+            let count = counted.count { period in !counted.contains { $0.end == period.begin } }
+            guard let last = counted.max(by: { $0.until < $1.until }), let state = last.state,
+                log.now - last.until < probation * Double(count)
+            else { continue }
+            let age = Figures.wholeAge(Duration(recorded: log.now - last.until))
+            let history = count > 1 ? " has failed \(count) times, and" : ""
+            return Objection(answer: .wait, reason: "\(other.name)\(history) was \(state.rawValue) only \(age) ago")
+        }
+        return nil
+    }
+
+    // MARK: The evidence
+
+    /// Why the impact may be worse than it seems; nil if the evidence is complete, fresh and agrees.
+    private static func doubt(about node: String, _ census: Sample<ReplicaCensus>, _ state: MonitorState) -> Objection?
+    {
+        func unknown(_ reason: String) -> Objection { Objection(answer: .unknown, reason: reason) }
         let cluster = state.cluster
+        if cluster.isOutOfContact { return unknown("no node answers") }
         if !cluster.cutLinks.isEmpty || cluster.isSplit
             || cluster.nodes.contains(where: { [.cutOff, .minority].contains($0.state) })
         {
-            return "some nodes cannot reach each other"
+            return unknown("some nodes cannot reach each other")
         }
         if let other = cluster.nodes.first(where: { [.unknown, .degraded, .stray].contains($0.state) }) {
-            return other.state == .unknown
-                ? "the state of \(other.name) is not known" : "\(other.name) is \(other.state.rawValue)"
+            return unknown(
+                other.state == .unknown
+                    ? "the state of \(other.name) is not known" : "\(other.name) is \(other.state.rawValue)")
         }
-        if cluster.lacksMajority { return "the cluster has no majority now" }
-        if cluster.hasHangingLists { return "the broker cannot list objects while it waits for a node" }
-        let samples = [state.queues.outline, state.nodes.outline]
-        // A list shows a change of the nodes some seconds late.
-        let changedAt = state.clusterLog.isPolled ? cluster.nodes.compactMap(\.since).max() : nil
-        if state.status != .live || state.isPaused || samples.contains(where: { $0.isStale || $0.error != nil })
-            || state.time - (state.queues.sampledAt ?? .zero) > maxAge
-            || changedAt.map({ state.queues.sampledAt ?? .zero < .milliseconds($0) + .seconds(5) }) == true
-        {
-            return "the data is out of date"
-        }
+        if cluster.lacksMajority { return unknown("the cluster has no majority now") }
+        if let gap = gap(in: census, state) { return gap }
         if let link = cluster.unconfirmedLinks.first(where: { !$0.contains(node) }) {
-            return "it is not known whether \(link[0]) and \(link[1]) can reach each other"
+            return unknown("it is not known whether \(link[0]) and \(link[1]) can reach each other")
         }
-        if let other = cluster.unconfirmedNodes.first(where: { $0 != node }) {
-            return "it is not known whether \(other) has its data; add its address"
+        return cluster.unconfirmedNodes.first { $0 != node }.map {
+            unknown("it is not known whether \($0) has its data; add its address")
         }
-        let unknown = queues.first {
+    }
+
+    /// What keeps a census from showing where every queue is now.
+    private static func gap(in census: Sample<ReplicaCensus>, _ state: MonitorState) -> Objection? {
+        if state.cluster.hasHangingLists {
+            return Objection(answer: .unknown, reason: "the broker cannot list objects while it waits for a node")
+        }
+        guard let value = census.value, let readAt = census.sampledAt else {
+            let reason = "the queues have not been read" + (census.error.map { ": \($0.message)" } ?? "")
+            return Objection(answer: .unknown, reason: reason, awaitsData: census.error?.isTemporary != false)
+        }
+        if let omission = value.omission { return Objection(answer: .unknown, reason: omission) }
+        let changedAt = state.clusterLog.isPolled ? state.cluster.nodes.compactMap(\.since).max() : nil
+        let isBeforeChange = changedAt.map { readAt < Duration(recorded: $0) + listDelay } == true
+        let isFailing = [census.outline, state.nodes.outline].contains { $0.isStale || $0.error != nil }
+        if state.status != .live || state.isPaused || isFailing || isBeforeChange || state.time - readAt > maxAge {
+            return Objection(answer: .unknown, reason: "the data is out of date", awaitsData: true)
+        }
+        let unplaced = value.placedQueues.first {
             $0.type?.needsMajority == true ? $0.online == nil : $0.type == nil || $0.node == nil
         }
-        return unknown.map { "the broker does not report where \($0.name) is stored" }
+        return unplaced.map {
+            Objection(answer: .unknown, reason: "the broker does not report where \($0.name) is stored")
+        }
+    }
+
+    // MARK: The queues
+
+    /// RabbitMQ lists a replica of a stream as online while its process runs, even if it has stopped replicating.
+    private static func unverified(_ held: [QueueInfo], _ census: ReplicaCensus?) -> [Objection] {
+        let streams = held.filter { $0.type == .stream && $0.members?.count ?? 0 > 1 }.map(\.id)
+        let groups: [([QueueID], Risk, command: String)] = [
+            (streams, .unverifiedStreams, "rabbitmq-streams stream_status"),
+            (census?.unverified ?? [], .unverifiedQuorumQueues, "rabbitmq-queues quorum_status"),
+        ]
+        return groups.filter { !$0.0.isEmpty }.map { queues, risk, command in
+            let reason =
+                "the API does not show whether the replicas of \(queues.names) have caught up; '\(command)' does"
+            return Objection(answer: .unknown, reason: reason, risk: risk)
+        }
+    }
+
+    private static func unavailability(_ impact: FaultImpact) -> [Objection] {
+        let durable = impact.unavailable.filter { !impact.transient.contains($0) }
+        let groups: [([QueueID], Risk, fate: String)] = [
+            (durable, .unavailableQueues, "would be unavailable until it is back"),
+            (impact.transient, .transientQueues, "would be lost (exclusive or not durable)"),
+        ]
+        return groups.filter { !$0.0.isEmpty }.map {
+            Objection(answer: .unavailable, reason: "\($0.names) \($2)", risk: $1)
+        }
     }
 
     /// The replicated queues whose member on a node does not run or has not caught up.
-    package static func behind(on node: String, _ state: MonitorState) -> [QueueID] {
-        queues(state).filter { $0.members?.contains(node) == true && $0.online?.contains(node) == false }.map(\.id)
+    private static func behind(on node: String, _ queues: [QueueInfo]) -> [QueueID] {
+        queues.filter { $0.members?.contains(node) == true && $0.online?.contains(node) == false }.map(\.id)
     }
+}
 
-    private static func queues(_ state: MonitorState) -> [QueueInfo] {
-        let watched = Dictionary((state.leadership.value ?? []).map { ($0.id, $0) }) { $1 }
-        // The list has every node that runs as online. If one of its watched members is behind, the others may be.
-        let behind = Set(watched.values.flatMap { Set($0.replicas.map(\.node)).subtracting($0.caughtUp) })
-        return (state.queues.value?.items ?? []).map { listed in
+extension [QueueID] {
+    fileprivate var names: String { map(\.name).listed }
+}
+
+extension ReplicaCensus {
+    /// The queues, each with only those members online that have caught up.
+    fileprivate var placedQueues: [QueueInfo] {
+        let reported = Dictionary(statuses.filter { !$0.replicas.isEmpty }.map { ($0.id, $0) }) { $1 }
+        // The list has every node that runs as online. If one of its members is behind, those without a status may be too.
+        let behind = Set(reported.values.flatMap { Set($0.members).subtracting($0.caughtUp) })
+        return queues.map { listed in
             var queue = listed
-            guard let seen = watched[listed.id], !seen.replicas.isEmpty else {
+            guard let status = reported[listed.id] else {
                 queue.online?.removeAll(where: behind.contains)
                 return queue
             }
-            (queue.leader, queue.members, queue.online) = (seen.leader, seen.members, seen.caughtUp)
+            queue.leader = status.leader
+            queue.members = status.members
+            queue.online = status.caughtUp
             return queue
         }
     }

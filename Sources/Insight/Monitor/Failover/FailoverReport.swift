@@ -1,4 +1,4 @@
-package import WarrenDiagnosis
+import WarrenDiagnosis
 package import WarrenManagementModel
 
 /// The newest incident as data for other programs: each watched queue with its outage, and what is still safe.
@@ -49,8 +49,9 @@ package struct FailoverReport: Hashable, Sendable, Codable {
         case stillSafe = "still_safe"
     }
 
-    /// Creates a report of the newest incident in a recording.
-    package init(_ recording: ClusterLog) {
+    /// Creates a report of the newest incident that a monitor has seen.
+    package init(_ state: MonitorState) {
+        let recording = state.clusterLog
         let timeline = FailoverTimeline(recording, width: 1)
         incident = timeline.incident?.cause
         down = recording.nodes.filter(\.isAway).map(\.name)
@@ -69,6 +70,6 @@ package struct FailoverReport: Hashable, Sendable, Codable {
                 leaderlessLeast: line.leaderlessTime?.least, leaderlessMost: line.leaderlessTime?.most,
                 outageMilliseconds: line.outage.milliseconds, outage: word)
         }
-        stillSafe = StillSafe(recording).sentence
+        stillSafe = state.stillSafe.sentence
     }
 }

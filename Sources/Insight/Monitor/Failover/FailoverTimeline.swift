@@ -37,6 +37,9 @@ package struct FailoverTimeline: Hashable, Sendable {
         /// For how long; nil if the queue was not down, or if no event tells since when.
         package var downTime: Span?
 
+        /// Whether a part of the incident was not observed, so that the queue may have failed unseen.
+        package var isPartlyUnobserved = false
+
         /// Whether the queue's confirms are measured.
         package var isMeasured: Bool { outage != .notMeasured || confirms.contains { $0 != nil } }
     }
@@ -60,6 +63,9 @@ package struct FailoverTimeline: Hashable, Sendable {
         /// The event itself.
         package var event: ClusterTimeline.Event
     }
+
+    /// So much is shown of an incident that has interrupted nothing, milliseconds.
+    fileprivate static let leastSpan = 300.0
 
     /// The time range that is shown.
     package var window: FailoverWindow
@@ -89,8 +95,8 @@ package struct FailoverTimeline: Hashable, Sendable {
 
     /// Creates a timeline of `width` cells. `incident`: the incident to show, by default the newest. `isLive`: shows the last
     /// seconds instead. `focus`: the queue that the lanes show, by default the replicated queue watched longest.
-    /// `shift`: moves the window later, or earlier if negative, milliseconds. `showsRepair`: the window takes in a
-    /// repair after the incident, or shows the repair alone if it came much later.
+    /// `shift`: moves the window later, or earlier if negative, milliseconds. `showsRepair`: the window shows the whole course
+    /// of the incident, and not only its first moment.
     package init(
         _ recording: ClusterLog, width: Int, incident chosen: Incident? = nil, isLive: Bool = false,
         focus wanted: QueueID? = nil, shift: Double = 0, showsRepair: Bool = false
@@ -108,12 +114,11 @@ package struct FailoverTimeline: Hashable, Sendable {
         var window: FailoverWindow
         if let incident, !isLive {
             let longest = outages.compactMap { if case .ended(_, let to) = $0 { to - incident.at } else { nil } }.max()
-            var (origin, span) = (incident.at, longest ?? 300)
-            if showsRepair, let repair = recording.repair(after: incident) {
-                if repair.upperBound - incident.at > Incident.repairSpan { (origin, span) = (repair.lowerBound, 300) }
-                span = max(span, repair.upperBound - origin)
-            }
-            window = FailoverWindow(around: origin, outage: span, count: width, precision: recording.precision)
+            let moment = incident.begin...incident.at + max(0, longest ?? Self.leastSpan)
+            let shown = showsRepair ? recording.course(of: incident, atLeast: moment) : moment
+            window = FailoverWindow(
+                around: shown.lowerBound, outage: shown.upperBound - shown.lowerBound, count: width,
+                precision: recording.precision)
         } else {
             window = FailoverWindow(until: recording.now, count: width, precision: recording.precision)
         }
@@ -133,15 +138,15 @@ package struct FailoverTimeline: Hashable, Sendable {
                 node: node.name, state: node.state,
                 phases: (0..<window.count).map { place in
                     recording.moment(of: place, in: window, since: recording.knownSince())
-                        .flatMap { history.phase(of: node.name, at: $0) }
+                        .map { history.phase(of: node.name, at: $0) }
                 },
-                phase: history.phase(of: node.name, at: recording.now) ?? .other)
+                phase: history.phase(of: node.name, at: recording.now))
         }
         queues = zip(recording.queues, outages).map { queue, outage in
             QueueLine(queue, outage: outage, window: window, incident: incident, recording)
         }
-        let origin = incident?.at ?? window.origin
-        let first = incident.map { $0.at - FailoverWindow.before } ?? -.infinity
+        let origin = incident?.begin ?? window.origin
+        let first = incident.map { $0.begin - FailoverWindow.before } ?? -.infinity
         let lines = recording.events.filter { $0.at >= first }.map {
             EventLine(offset: $0.at - origin, subject: $0.subject, text: $0.words, event: $0)
         }
@@ -176,8 +181,9 @@ extension FailoverTimeline.QueueLine {
         gap = outage.gap.flatMap { gap in
             // The last confirm before the gap and the first one after it fall into cells that do not belong to the gap.
             let first = Int(((gap.from - window.start) / window.cell).rounded(.down).clamped) + 1
-            let last = Int((((gap.to ?? now) - window.start) / window.cell).rounded(.down).clamped)
-            let shown = (max(0, first), min(window.count, gap.to == nil ? last + 1 : last))
+            let last = Int(
+                (((gap.to ?? now) - window.start) / window.cell).rounded(gap.to == nil ? .up : .down).clamped)
+            let shown = (max(0, first), min(window.count, last))
             return shown.0 < shown.1 ? shown.0..<shown.1 : nil
         }
         isLeaderUnknown = queue.isLeaderUnknown(at: now)
@@ -200,11 +206,29 @@ extension FailoverTimeline.QueueLine {
         }
         wasDown = recording.wasDown(queue, after: incident)
         if wasDown { downTime = spans.last { $0.state == .down }.map(FailoverTimeline.Span.init) }
-        guard queue.track == nil, let incident else { return }
+        guard let incident else { return }
+        if let restart = recording.restart(of: queue, in: incident) {
+            downTime = FailoverTimeline.Span(least: 0, most: restart.at - restart.earliest)
+        }
+        isPartlyUnobserved = incident.cause.kind == .restarted || gaps.contains { $0.until > incident.earliest }
+        guard queue.track == nil else { return }
         leaderlessTime = spans.last { $0.from >= incident.earliest }.map(FailoverTimeline.Span.init)
     }
 }
 
 extension FailoverTimeline.Span {
     fileprivate init(_ period: ClusterLog.Period) { (least, most) = (period.least, period.most) }
+}
+
+extension ClusterLog {
+    /// The time from an incident to its repair, or until now while a node is away. If the confirms of the beginning are no longer
+    /// kept by then, it is the time of the repair alone.
+    fileprivate func course(of incident: Incident, atLeast moment: ClosedRange<Double>) -> ClosedRange<Double> {
+        let limit = isPolled ? .infinity : incident.at + Incident.repairSpan
+        let isRepaired = nodes.allSatisfy { !$0.isAway } && cluster.cutLinks.isEmpty
+        guard isRepaired else { return moment.lowerBound...max(moment.upperBound, min(now, limit)) }
+        guard let repair = repair(after: incident) else { return moment }
+        guard repair.upperBound > limit else { return moment.lowerBound...max(moment.upperBound, repair.upperBound) }
+        return repair.lowerBound...max(repair.upperBound, repair.lowerBound + FailoverTimeline.leastSpan)
+    }
 }

@@ -4,12 +4,19 @@ import WarrenDiagnosis
 package struct FailoverWindow: Hashable, Sendable {
     /// How much is shown before an incident, milliseconds.
     package static let before = Incident.lead
-    /// How much is shown after the incident.
+    /// The first moment of an incident lasts this long.
     package static let after = Incident.reach
     /// The possible widths of a cell, milliseconds.
-    static let zooms = [10.0, 20, 30, 50, 100, 200, 500, 1_000, 2_000, 5_000]
+    static let zooms = [10.0, 20, 30, 40, 50, 60, 80] + decade + decade.map { $0 * 10 } + decade.map { $0 * 100 }
+    private static let decade = [100.0, 120, 150, 200, 250, 300, 400, 500, 600, 800]
     /// The part of the width before the incident.
     private static let shareBefore = 0.3
+    /// After a short outage this much is shown, so that the recovery is visible, milliseconds.
+    private static let leastRecovery = 250.0
+    /// Before and after a long incident, this share of its length is shown.
+    private static let leadShare = 0.2
+    /// Cells are not narrower than this share of the time between two polls. Heartbeats are so much closer after a change.
+    private static let finestShare = 0.2
 
     /// Time of the beginning of the first cell.
     package var start: Double
@@ -32,17 +39,18 @@ package struct FailoverWindow: Hashable, Sendable {
         return Int((time - start) / cell)
     }
 
-    /// A window around an incident that shows an outage of `outage` milliseconds and the time after it. Cells are not
-    /// narrower than `precision`, up to 1 s.
+    /// A window around an incident that shows an outage of `outage` milliseconds and the time after it. `precision` is
+    /// that of the times.
     init(around incident: Double, outage: Double, count: Int, precision: Double) {
         let count = max(1, count)
-        // Show three times the length of the outage, so that the recovery is visible, or 1.2 times if it is long.
-        let wanted = max(min(max(outage * 3, 300), Self.after), outage * 1.2)
+        let wanted = max(outage * (1 + Self.leadShare), outage + Self.leastRecovery)
         func cellsBefore(_ cell: Double) -> Int {
-            max(1, min(Int(Self.before / cell), Int(Double(count) * Self.shareBefore)))
+            max(1, min(Int(max(Self.before, outage * Self.leadShare) / cell), Int(Double(count) * Self.shareBefore)))
         }
         cell =
-            Self.zooms.first { $0 >= min(precision, 1_000) && $0 * Double(count - cellsBefore($0)) >= wanted }
+            Self.zooms.first {
+                $0 >= min(precision, 1_000) * Self.finestShare && $0 * Double(count - cellsBefore($0)) >= wanted
+            }
             ?? Self.zooms[Self.zooms.count - 1]
         let places = cellsBefore(cell)
         // Align the cells with the buckets of confirms.

@@ -7,9 +7,11 @@ package struct FaultImpact: Hashable, Sendable {
     package var losesLeader: [QueueID] = []
     /// Replicated queues that are left without a majority, or without a synchronised mirror.
     package var losesMajority: [QueueID] = []
+    /// Replicated queues that have no majority even before the fault.
+    package var lacksMajority: [QueueID] = []
     /// Queues without replicas whose node stops serving clients.
     package var unavailable: [QueueID] = []
-    /// Those of them that are not durable, and so are deleted with their messages if the node ends.
+    /// Those of them that are exclusive or not durable, and so are deleted with their messages if the node ends.
     package var transient: [QueueID] = []
     /// Whether the fault leaves no node that reaches a majority of all nodes.
     package var stopsCluster = false
@@ -46,7 +48,7 @@ package struct FaultImpact: Hashable, Sendable {
             // A node may serve while its member does not: in maintenance, and soon after a start.
             let missing = members.filter { queue.online?.contains($0) == false || before.drained.contains($0) }
             let (before, after) = (before.without(missing), after.without(missing))
-            guard before.anyReachesMajority(of: members) else { return }
+            guard before.anyReachesMajority(of: members) else { return lacksMajority.append(queue.id) }
             if !after.anyReachesMajority(of: members) {
                 losesMajority.append(queue.id)
             } else if let leader, before.reachesMajority(leader, of: members),
@@ -60,7 +62,7 @@ package struct FaultImpact: Hashable, Sendable {
             if after.serves(leader) { return }
             if mirrors.isEmpty {
                 unavailable.append(queue.id)
-                if queue.durable == false { transient.append(queue.id) }
+                if queue.durable == false || queue.exclusive == true { transient.append(queue.id) }
             } else if (queue.synchronisedMirrors ?? mirrors).contains(where: after.serves) {
                 losesLeader.append(queue.id)
             } else {

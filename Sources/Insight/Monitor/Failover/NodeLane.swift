@@ -19,12 +19,14 @@ package struct NodeLane: Hashable, Sendable {
         case minority
         /// The node was cut off from the others.
         case cutOff
+        /// The node was not observed, or no answer showed its state.
+        case unknown
     }
 
     package var node: String
     /// The node's state now.
     package var state: NodeState
-    /// The node's phase in each cell; nil for a cell in the future, or one that was not observed.
+    /// The node's phase in each cell; nil for a cell in the future, or before the first poll.
     package var phases: [Phase?]
     /// The node's phase now.
     package var phase: Phase
@@ -32,7 +34,7 @@ package struct NodeLane: Hashable, Sendable {
 
 /// The phases of all nodes and the leaders of one queue over time, to look up the state at any time.
 struct LaneHistory {
-    private let nodes: [String: [(from: Double, phase: NodeLane.Phase?)]]
+    private let nodes: [String: [(from: Double, phase: NodeLane.Phase)]]
     private let leaders: [(from: Double, leader: String?)]
     private let members: [String]
 
@@ -43,34 +45,39 @@ struct LaneHistory {
         members = queue?.members ?? []
     }
 
-    /// The phase of a node at a time; nil if it is not known.
-    func phase(of node: String, at time: Double) -> NodeLane.Phase? {
+    func phase(of node: String, at time: Double) -> NodeLane.Phase {
         let phase = nodes[node]?.last { $0.from <= time }.map(\.phase) ?? .other
         guard phase == .other, members.contains(node) else { return phase }
         guard let known = leaders.last(where: { $0.from <= time }) else { return .other }
         return known.leader == node ? .leader : .follower
     }
 
-    private static func phases(of node: ClusterNode, _ log: ClusterLog) -> [(from: Double, phase: NodeLane.Phase?)] {
+    private static func phases(of node: ClusterNode, _ log: ClusterLog) -> [(from: Double, phase: NodeLane.Phase)] {
         let periods = log.periods(ofNode: node.name)
-        var phases: [(from: Double, phase: NodeLane.Phase?)] = periods.flatMap { period in
+        var phases: [(from: Double, phase: NodeLane.Phase)] = periods.flatMap { period in
             [(period.from, phase(period.state ?? .unknown))] + (period.end.map { [($0.at, .other)] } ?? [])
         }
+        // An unseen restart may have been at any time between the two looks.
+        for restart in log.events where restart.kind == .restarted && restart.node == node.name {
+            phases.removeAll { restart.earliest < $0.from && $0.from < restart.at && $0.phase == .other }
+            phases += [(restart.earliest, .unknown), (restart.at, .other)]
+        }
+        phases.sort { $0.from < $1.from }
         if periods.first?.state == .starting { phases.insert((-.infinity, .down), at: 0) }
         // If no event explains the state now, one is missing. An isolated node of Warren's own runs until it notices.
-        let (now, last) = (phase(node.state), phases.last?.phase ?? (phases.isEmpty ? .other : nil))
+        let (now, last) = (phase(node.state), phases.last?.phase ?? .other)
         if last != now, last != .cutOff || now != .other { phases.append((phases.isEmpty ? -.infinity : log.now, now)) }
         return phases
     }
 
-    private static func phase(_ state: NodeState) -> NodeLane.Phase? {
+    private static func phase(_ state: NodeState) -> NodeLane.Phase {
         switch state {
         case .running, .draining: .other
         case .minority: .minority
         case .starting, .degraded: .starting
         case .cutOff, .stray: .cutOff
         case .paused, .crashed, .down, .stopped, .silent: .down
-        case .unknown: nil
+        case .unknown: .unknown
         }
     }
 
@@ -96,11 +103,18 @@ struct LaneHistory {
         changes += seen.map { ($0.from, $0.leader) }
         changes = changes.enumerated().sorted { ($0.element.from, $0.offset) < ($1.element.from, $1.offset) }
             .map(\.element)
-        // If the broker records its timeline itself, the first known leader also led before that time.
-        if let first = changes.first, recording.knownSince() == nil {
-            changes.insert((-.infinity, first.leader ?? before(first, queue, recording)), at: 0)
+        guard let first = changes.first, recording.knownSince() == nil else { return changes }
+        // A broker that records its timeline itself has events from before the first answer, but none of a queue that was not
+        // watched then. So its first known leader has led only since the last failure of a member.
+        guard first.leader != nil else { return [(-.infinity, before(first, queue, recording))] + changes }
+        let isElected = recording.events.contains {
+            $0.at == first.from && $0.isAbout(queue.id) && $0.kind != .available
         }
-        return changes
+        let hasFailure = recording.events.contains {
+            $0.at <= first.from && queue.members.contains($0.node) && $0.isFailure
+        }
+        if queue.isReplicated, isElected || hasFailure { return changes }
+        return [(-.infinity, first.leader)] + changes
     }
 
     /// The leader before the first known change, if that change is the loss of the leader: the member that failed
@@ -110,8 +124,11 @@ struct LaneHistory {
     ) -> String? {
         recording.events.last {
             $0.at <= incident.from && incident.from - $0.at < Incident.consequenceSpan
-                && queue.members.contains($0.node)
-                && [.nodeDown, .cut, .minority].contains($0.kind)
+                && queue.members.contains($0.node) && $0.isFailure
         }?.node
     }
+}
+
+extension ClusterTimeline.Event {
+    fileprivate var isFailure: Bool { [.nodeDown, .cut, .minority].contains(kind) }
 }

@@ -18,6 +18,13 @@ extension QueueLeadership {
         return answers
     }
 
+    /// A listed queue with what its members report, if the broker tells.
+    static func ask(_ endpoint: any Inspecting, aboutListed queue: QueueInfo) async throws(EndpointError)
+        -> QueueLeadership
+    {
+        QueueLeadership(queue, replicas: try await replicas(of: queue, endpoint))
+    }
+
     private static func replicas(
         of queue: QueueInfo, _ endpoint: any Inspecting
     ) async throws(EndpointError) -> [ReplicaStatus] {

@@ -29,6 +29,8 @@ struct WatchList: Hashable, Sendable {
     /// The leader of each queue while all nodes were up.
     private var leaders: [QueueID: String] = [:]
     private var offered: [QueueID] = []
+    /// Quorum queues that together have a member on every node, so that their statuses tell of the whole cluster.
+    private var witnesses: [QueueID] = []
     /// The last publish rate above 0 of each queue, per second. A queue whose node is down reports no rate.
     private var rates: [QueueID: Double] = [:]
     /// Queues whose publishers do not ask for confirms.
@@ -44,8 +46,10 @@ struct WatchList: Hashable, Sendable {
 
     /// The watched queues, the most important first.
     var queues: [QueueID] {
-        let wanted = (probed + hit.filter { !removed.contains($0) } + (chosen ?? offered)).uniqued()
-        let kept = (probed + wanted.filter(added.contains) + wanted.filter(followed.contains) + wanted).uniqued()
+        let covering = chosen == nil ? witnesses : []
+        let wanted = (probed + hit.filter { !removed.contains($0) } + (chosen ?? offered) + covering).uniqued()
+        let kept = (probed + wanted.filter(added.contains) + covering + wanted.filter(followed.contains) + wanted)
+            .uniqued()
             .prefix(ClusterTimeline.watchedMax)
         return wanted.filter(kept.contains)
     }
@@ -63,6 +67,7 @@ struct WatchList: Hashable, Sendable {
     mutating func adopt(queuesOf others: [QueueID]) -> Bool {
         let before = queues
         offered = others
+        witnesses = []
         chosen = chosen.map { $0.filter(added.contains) + others.filter { !removed.contains($0) } }
         return queues != before
     }
@@ -117,6 +122,7 @@ struct WatchList: Hashable, Sendable {
             silent.formIntersection(kept)
         }
         let candidates = page.items.filter { $0.exclusive != true }
+        defer { chooseWitnesses(among: candidates, isAll: isAll) }
         for queue in candidates where queue.traffic > 0 { rates[queue.id] = queue.traffic }
         let isSettling = candidates.contains { $0.traffic > 0 } && listsWithTraffic < Self.settling
         if isSettling { listsWithTraffic += 1 }
@@ -131,6 +137,17 @@ struct WatchList: Hashable, Sendable {
         guard kept.count < places else { return }
         let next = kept + best(candidates, beside: kept)
         if Set(next) != Set(offered) { offered = next }
+    }
+
+    /// Prefers the queues that are watched anyway. A part of the list can only add to the witnesses.
+    private mutating func chooseWitnesses(among listed: [QueueInfo], isAll: Bool) {
+        let replicated = listed.filter { $0.type == .quorum && $0.members?.count ?? 0 > 1 }
+        guard isAll || witnesses.allSatisfy({ id in replicated.contains { $0.id == id } }) else { return }
+        let watched = replicated.filter { offered.contains($0.id) }
+        let others = replicated.filter { !offered.contains($0.id) }
+        let first = watched.covering { $0.members ?? [] }
+        witnesses = (first + others.covering({ $0.members ?? [] }, beside: first.flatMap { $0.members ?? [] })).map(
+            \.id)
     }
 
     /// The best queues of a list for the free places: replicated queues first, but one place for a queue without

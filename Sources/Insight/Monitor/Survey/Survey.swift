@@ -35,6 +35,7 @@ struct Survey: Sendable {
     private let options: DiagnosisOptions
     private var diagnosis: Diagnosis
     private var objects = ObjectQueue()
+    private var aftermath = AftermathWatch()
     /// The query for each list, and how often the diagnosis needs it.
     private var lists: [Source: (query: Query, pace: Pace)] = [:]
     private var absent: Set<Source> = []
@@ -175,6 +176,7 @@ struct Survey: Sendable {
     private mutating func tell(_ reading: Reading, at now: Duration) {
         options.observer?(.record(reading, at: now / .seconds(1)))
         diagnosis.record(reading, at: now / .seconds(1))
+        aftermath.take(reading, at: now / .seconds(1))
         switch reading {
         case .overview, .resources, .logins, .userConnections, .channelCount, .links:
             if isEarly(at: now) { hasNews = true }
@@ -201,6 +203,7 @@ struct Survey: Sendable {
         options.observer?(.evaluate(at: now / .seconds(1)))
         diagnosis.evaluate(at: now / .seconds(1))
         state.problems = diagnosis.log
+        state.aftermath = aftermath.evaluate(state, at: now / .seconds(1))
         objects.replaceWaiting(by: diagnosis.requests, at: now)
     }
 

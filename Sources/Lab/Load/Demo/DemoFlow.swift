@@ -81,9 +81,9 @@ struct DemoFlow: Sendable {
             publishers: [DemoService("dispatcher", node: 1)], consumers: [DemoService("label-printer", node: 0)],
             consumerTag: "print-labels", episode: (5, .stuck(prefetch: 300)), rhythm: .wave(period: 75)),
         DemoFlow(
-            queue: "marketing.newsletters", home: 2, maxLength: 5_000, dropsOldest: true, perSecond: 40,
+            queue: "marketing.newsletters", home: 1, maxLength: 5_000, dropsOldest: true, perSecond: 40,
             document: .mail,
-            publishers: [DemoService("campaigns", node: 0)], consumers: [DemoService("bulk-mailer", node: 2)],
+            publishers: [DemoService("campaigns", node: 0)], consumers: [DemoService("bulk-mailer", node: 1)],
             consumerTag: "send-newsletters", episode: (9, .slow(perSecond: 15)), rhythm: .bursts(period: 40)),
         DemoFlow(queue: "orders.eu.dlq", home: 2, maxLength: 1_000, dropsOldest: true),
     ]

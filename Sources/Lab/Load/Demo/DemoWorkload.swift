@@ -31,12 +31,15 @@ package struct DemoWorkload: Sendable {
         self.rate = rate
     }
 
-    /// The policies for its queues, which the caller must set before ``run()``. They mirror the classic queue
-    /// `payments`.
+    /// The policies for its queues, which the caller must set before ``run()``. They mirror three classic queues, so that a
+    /// crash of the first or the second node shows an election, a promotion and an unavailable queue side by side.
     package static let policies = [
         PolicyInfo(
             vhost: "/", name: "ha-payments", pattern: "^payments$", appliesTo: "queues",
-            definition: ["ha-mode": "all", "ha-sync-mode": "automatic"])
+            definition: ["ha-mode": "all", "ha-sync-mode": "automatic"]),
+        PolicyInfo(
+            vhost: "/", name: "ha-outbound", pattern: #"^(marketing|shipping)\."#, appliesTo: "queues",
+            definition: ["ha-mode": "all", "ha-sync-mode": "automatic"]),
     ]
 
     /// What its publishers and consumers have counted since they began.

@@ -1,4 +1,5 @@
 import WarrenBasics
+import WarrenDiagnosis
 import WarrenManagementModel
 
 @testable import WarrenMonitor
@@ -32,6 +33,8 @@ struct SimulatedConsole: CustomStringConvertible {
     let hasPrometheus: Bool
     private(set) var core: MonitorCore
     private(set) var now: Double
+    /// The last state that the monitor has passed on to the screen.
+    private(set) var published: MonitorState?
 
     private var random: SplitMix64
     private var pending: [(at: Double, event: MonitorCore.Event)] = []
@@ -43,10 +46,11 @@ struct SimulatedConsole: CustomStringConvertible {
     init(seed: UInt64) {
         var random = SplitMix64(seed: seed)
         func chance(_ oneIn: Int) -> Bool { Int.random(in: 0..<oneIn, using: &random) == 0 }
-        history = TrueHistory(&random)
+        let history = TrueHistory(&random)
+        self.history = history
         addresses =
             chance(3)
-            ? .all : chance(2) ? .balancer : .one(.random(in: 0..<3, using: &random), reachesOthers: chance(2))
+            ? .all : chance(2) ? .balancer : .one(.random(in: history.nodes, using: &random), reachesOthers: chance(2))
         start =
             chance(3)
             ? history.faults[0].start + .random(in: 1...15, using: &random) : .random(in: 0...5, using: &random)
@@ -57,8 +61,10 @@ struct SimulatedConsole: CustomStringConvertible {
             ? Gap(kind: Gap.Kind.allCases[.random(in: 0..<3, using: &random)], times: from..<from + length) : nil
         (isMonitoring, hasPrometheus) = (!chance(6), !chance(3))
         core = MonitorCore(
-            addresses: (0..<(addresses == .all ? 3 : 1)).map { "http://mq\($0)" }, interval: .seconds(1),
-            visible: [.overview, .nodes, .queues], queues: QueuePageRequest(), asksNodes: true)
+            addresses: (0..<(addresses == .all ? history.nodes.count : 1)).map { "http://mq\($0)" },
+            interval: .seconds(1),
+            visible: [.overview, .nodes, .queues], queues: QueuePageRequest(), asksNodes: true,
+            diagnosis: DiagnosisOptions(), wallClock: start)
         (now, self.random, pending) = (start, random, [(start, .started)])
     }
 
@@ -89,6 +95,7 @@ struct SimulatedConsole: CustomStringConvertible {
     }
 
     private mutating func perform(_ output: MonitorCore.Output) {
+        if output.publishes { published = core.state }
         wakeAt = output.wakeAt.map { start + $0 / .seconds(1) + 0.001 }
         for request in output.requests {
             if core.cluster.precautions.holdsLists { sentWhileHeld.insert(request.query) }
@@ -121,6 +128,16 @@ struct SimulatedConsole: CustomStringConvertible {
         case .overview: return send(to: node, history.overview).map(Answer.overview)
         case .nodes: return send(to: node, isMonitoring ? history.nodesWithStatistics : forbidden).map(Answer.nodes)
         case .queues: return send(to: node, history.queues).map { .queues(Page(whole: $0)) }
+        case .leadership(let ids):
+            return send(to: node, history.queues).map { listed in
+                .leadership(listed.filter { ids.contains($0.id) }.map { QueueLeadership($0) }, of: ids)
+            }
+        case .survey(let source): return send(to: node, history.overview).map { _ in .absent(source) }
+        case .exchanges: return send(to: node, history.overview).map { _ in .exchanges(Page(whole: [])) }
+        case .connections: return send(to: node, history.overview).map { _ in .connections(Page(whole: [])) }
+        case .channels: return send(to: node, history.overview).map { _ in .channels(Page(whole: [])) }
+        case .object(let request):
+            return send(to: node, history.overview).map { _ in .readings([.unanswered(request)]) }
         default: return send(to: node, history.overview).map { _ in .vhosts([]) }
         }
     }
@@ -136,11 +153,11 @@ struct SimulatedConsole: CustomStringConvertible {
             let reachesOthers =
                 addresses == .all || addresses == .one(node(behind: 0, takesTurn: false), reachesOthers: true)
             return send(to: node(behind: question.endpoint), history.overview).map { [isMonitoring] overview in
-                let others = TrueHistory.nodes.map(TrueHistory.name).filter { $0 != overview.node }
+                let others = history.nodes.map(history.name).filter { $0 != overview.node }
                 return .site(node: overview.node, neighbours: reachesOthers && isMonitoring ? others : [])
             }
         case .heartbeat(let neighbour):
-            let node = TrueHistory.nodes.first { TrueHistory.name($0) == neighbour } ?? node(behind: question.endpoint)
+            let node = history.nodes.first { history.name($0) == neighbour } ?? node(behind: question.endpoint)
             let reply = send(to: node, limit: Heartbeat.limit / .seconds(1), needsLogin: false, atOnce)
             let heartbeat: Heartbeat =
                 switch reply.result {
@@ -154,13 +171,19 @@ struct SimulatedConsole: CustomStringConvertible {
             return send(to: node(behind: question.endpoint), limit: 28, isMonitoring ? history.bareNodes : forbidden)
                 .map(NodeWatch.Answer.nodes)
         case .members:
-            let named = history.queues.first { $0.name == question.queue?.name }
-            guard let queue = named ?? history.queues.first(where: { $0.home == nil && hasPrometheus }) else {
-                return none
+            let named = history.queues.filter { question.queues.map(\.name).contains($0.name) }
+            let found = history.queues.filter { $0.type == .quorum && $0.members.count > 1 && hasPrometheus }.prefix(1)
+            let replies = (named.isEmpty ? Array(found) : named).map { queue in
+                let reply = send(to: node(behind: question.endpoint), limit: history.release == .v4_3 ? 8 : 28) {
+                    history.members(of: queue, at: $0, $1)
+                }
+                return (id: QueueID(vhost: "/", name: queue.name), reply: reply)
             }
-            return send(to: node(behind: question.endpoint), limit: history.release == .v4_3 ? 8 : 28) {
-                history.members(of: queue, at: $0, $1)
-            }.map(NodeWatch.Answer.members)
+            guard let end = replies.map(\.reply.at).max() else { return none }
+            let joined = Result { () throws(EndpointError) in
+                try NodeWatch.Answer(joining: replies.map { ($0.id, $0.reply.result) })
+            }
+            return Reply(at: end, result: joined)
         }
     }
 
@@ -171,9 +194,10 @@ struct SimulatedConsole: CustomStringConvertible {
         case .balancer:
             guard takesTurn else { return turn }
             // Its health check opens a connection, so it misses a frozen node, and takes 3 s to notice a dead one.
-            let pool = TrueHistory.nodes.filter {
+            let pool = history.nodes.filter {
                 [.running, .frozen, .stray].contains(history.phase($0, at: now - 3))
             }
+            guard !pool.isEmpty else { return 0 }
             turn += Int.random(in: 0..<4, using: &random) == 0 ? 2 : 1
             return pool[turn % pool.count]
         }

@@ -14,7 +14,7 @@ extension TrueHistory {
 
     private enum Reach { case up, stopped, silent, gone }
 
-    static func name(_ node: Int) -> String { "rabbit@mq\(node)" }
+    func name(_ node: Int) -> String { names[node] }
 
     private func reach(_ node: Int, from observer: Int, at time: Double) -> Reach {
         let phase = phase(node, at: time)
@@ -25,8 +25,12 @@ extension TrueHistory {
 
     /// A request that waits `wait` for each silent node, unless that answers before. Returns when it ends, and the time of
     /// what it shows.
-    private func wait(_ wait: Double, at observer: Int, from time: Double) -> (end: Double, shows: Double) {
-        func silent(_ time: Double) -> Int { Self.nodes.count { reach($0, from: observer, at: time) == .silent } }
+    private func wait(_ wait: Double, for asked: [Int]? = nil, at observer: Int, from time: Double) -> (
+        end: Double, shows: Double
+    ) {
+        func silent(_ time: Double) -> Int {
+            (asked ?? Array(nodes)).count { reach($0, from: observer, at: time) == .silent }
+        }
         let end = time + wait * Double(silent(time))
         let early = stride(from: time, to: end, by: 0.25).first { silent($0) == 0 }
         return (early ?? end, early ?? time)
@@ -36,13 +40,13 @@ extension TrueHistory {
         guard phase(observer, at: time) != .stray else {
             return Reply(at: time, result: .failure(.notFound("the queue")))
         }
-        let (end, time) = wait(release == .v4_3 ? 2 : 12, at: observer, from: time)
-        if release != .v4_3, Self.nodes.contains(where: { reach($0, from: observer, at: time) == .gone }) {
+        let (end, time) = wait(release == .v4_3 ? 2 : 12, for: queue.members, at: observer, from: time)
+        if release != .v4_3, queue.members.contains(where: { reach($0, from: observer, at: time) == .gone }) {
             return Reply(at: end, result: .failure(.server(status: 500, reason: "")))
         }
         let (leader, term) = leader(of: queue, at: time)
-        let members = Self.nodes.map { node in
-            var member = ReplicaStatus(node: Self.name(node))
+        let members = queue.members.map { node in
+            var member = ReplicaStatus(node: name(node))
             switch reach(node, from: observer, at: time) {
             case .gone: member.state = "noconnection"
             case .silent: member.state = release == .v4_3 ? "unknown" : "timeout"
@@ -54,9 +58,9 @@ extension TrueHistory {
         return Reply(at: end, result: .success(members))
     }
 
-    private func nodes(at observer: Int, _ time: Double) -> [NodeInfo] {
-        (phase(observer, at: time) == .stray ? [observer] : Array(Self.nodes)).map { node in
-            var info = NodeInfo(name: Self.name(node))
+    private func listedNodes(at observer: Int, _ time: Double) -> [NodeInfo] {
+        (phase(observer, at: time) == .stray ? [observer] : Array(nodes)).map { node in
+            var info = NodeInfo(name: name(node))
             let reach = reach(node, from: observer, at: time)
             let isSplit = split(at: time) != nil && areApart(node, observer, at: time)
             info.running =
@@ -68,12 +72,13 @@ extension TrueHistory {
 
     func bareNodes(at observer: Int, _ time: Double) -> Reply<[NodeInfo]> {
         guard phase(observer, at: time) != .stray else {
-            return Reply(at: time, result: .success(nodes(at: observer, time)))
+            return Reply(at: time, result: .success(listedNodes(at: observer, time)))
         }
-        let isSilent = Self.nodes.contains { reach($0, from: observer, at: time) == .silent }
+        let isSilent = nodes.contains { reach($0, from: observer, at: time) == .silent }
         let (end, shows) = wait(release.hasMnesia ? 5 : 10, at: observer, from: time)
         return Reply(
-            at: release.hasMnesia && isSilent ? min(end, time + 5) : end, result: .success(nodes(at: observer, shows)))
+            at: isSilent ? min(end, time + (release.hasMnesia ? 5 : 10)) : end,
+            result: .success(listedNodes(at: observer, shows)))
     }
 
     /// A list with statistics waits for as long as a node is silent, and then shows what was when it was asked for.
@@ -85,19 +90,20 @@ extension TrueHistory {
 
     func overview(at observer: Int, _ time: Double) -> Reply<Overview> {
         var overview = Overview()
-        overview.node = Self.name(observer)
+        overview.node = name(observer)
         return hanging(at: observer, time, overview)
     }
 
     func nodesWithStatistics(at observer: Int, _ time: Double) -> Reply<[NodeInfo]> {
-        let listed = nodes(at: observer, time).map { info in
+        let listed = listedNodes(at: observer, time).map { info in
             var info = info
-            guard let node = Self.nodes.first(where: { Self.name($0) == info.name }) else { return info }
-            let others = Self.nodes.filter { $0 != node }
+            guard let node = nodes.first(where: { name($0) == info.name }) else { return info }
+            let others = nodes.filter { $0 != node }
             if let (apart, since) = split(at: time), time > since + 5 {
-                info.partitions = (node == apart ? others : [apart]).map(Self.name)
+                info.partitions = (node == apart ? others : [apart]).map(name)
             }
-            guard info.running == true, phase(node, at: time - 8) != .dead else { return info }
+            guard info.running == true, uptime(node, at: time) > 6 else { return info }
+            info.uptime = Int(uptime(node, at: time) * 1_000)
             // The rate is that between two samples, the last of which is some seconds old.
             let sampledAt = (time / 5).rounded(.down) * 5
             let linked = others.filter {
@@ -105,7 +111,7 @@ extension TrueHistory {
             }
             info.peerTraffic = Dictionary(
                 uniqueKeysWithValues: linked.map { peer in
-                    (Self.name(peer), [sampledAt - 5, sampledAt].contains { silence(node, peer, at: $0) == nil })
+                    (name(peer), [sampledAt - 5, sampledAt].contains { silence(node, peer, at: $0) == nil })
                 })
             return info
         }
@@ -116,9 +122,9 @@ extension TrueHistory {
     func queues(at observer: Int, _ time: Double) -> Reply<[QueueInfo]> {
         let listed = queues.map { queue in
             var info = QueueInfo(vhost: "/", name: queue.name)
-            (info.durable, info.state, info.type) = (true, "running", queue.home == nil ? "quorum" : "classic")
+            (info.durable, info.state, info.type) = (true, "running", queue.type)
             if let home = queue.home {
-                info.node = Self.name(home)
+                info.node = name(home)
                 if reach(home, from: observer, at: time) == .gone || phase(home, at: time) == .idle {
                     info.state = "down"
                 }
@@ -126,11 +132,11 @@ extension TrueHistory {
             }
             let last = stride(from: time - 5, through: -5, by: -0.1).lazy.compactMap { leader(of: queue, at: $0).node }
                 .first
-            (info.leader, info.node) = (last.map(Self.name), last.map(Self.name))
-            info.members = Self.nodes.map(Self.name)
-            info.online = Self.nodes.filter { [.up, .silent].contains(reach($0, from: observer, at: time - 5)) }.map(
-                Self.name)
-            if info.online?.count == 1 { info.state = "minority" }
+            (info.leader, info.node) = (last.map(name), last.map(name))
+            info.members = queue.members.map(name)
+            info.online = queue.members.filter { [.up, .silent].contains(reach($0, from: observer, at: time - 5)) }.map(
+                name)
+            if (info.online?.count ?? 0) * 2 <= queue.members.count { info.state = "minority" }
             return info
         }
         return hanging(at: observer, time, phase(observer, at: time) == .stray ? [] : listed)

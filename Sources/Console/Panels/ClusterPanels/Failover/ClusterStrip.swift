@@ -5,22 +5,32 @@ import WarrenReports
 enum ClusterStrip {
     /// The timeline under it needs this many rows.
     private static let minRest = 11
-    private static let cell = 9
+    /// The narrowest and the widest column of the matrix.
+    private static let cellWidths = 9...18
+    private static let answerWidth = 16
+
+    /// Wide enough for the short names of the nodes.
+    private static func cellWidth(_ state: any PanelContext) -> Int {
+        let names = state.nodeNames
+        let widest = state.monitor.cluster.nodes.widest { names.fit($0.name, 0) } + 1
+        return min(max(widest, cellWidths.lowerBound), cellWidths.upperBound)
+    }
 
     /// Its height in a panel; 0 if it is not shown. A low panel has it only while there is something to see.
     static func height(_ state: any PanelContext, _ size: Size) -> Int {
         let (cluster, probe) = (state.monitor.cluster, state.monitor.probe)
-        let isNeeded = size.rows >= 32 || cluster.nodes.contains { $0.state != .running }
+        let rows = size.rows + state.coveredRows
+        let isNeeded = rows >= 32 || cluster.nodes.contains { $0.state != .running }
         guard probe != nil || cluster.isAsked && cluster.nodes.count > 1 && isNeeded, size.columns >= 60 else {
             return 0
         }
         let height = max(cluster.isAsked ? cluster.nodes.count : 0, probe?.nodes.count ?? 0, 1) + 4
-        return size.rows - height >= minRest ? height : 0
+        return rows - height >= minRest ? height : 0
     }
 
     static func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
         let (cluster, size) = (state.monitor.cluster, canvas.size)
-        let wanted = 4 + cell + 16 + cell * cluster.nodes.count
+        let wanted = 4 + answerWidth + cellWidth(state) * (cluster.nodes.count + 1)
         let hasBoth = size.columns - wanted >= 56
         let hasMatrix = cluster.isAsked && wanted <= size.columns && (hasBoth || state.monitor.probe == nil)
         let split = !hasMatrix ? 0 : hasBoth ? wanted : size.columns
@@ -49,7 +59,8 @@ enum ClusterStrip {
 
     private static func drawMatrix(_ cluster: Cluster, _ state: any PanelContext, _ canvas: inout Canvas) {
         let names = state.nodeNames
-        let start = cell + 16
+        let cell = cellWidth(state)
+        let start = cell + answerWidth
         canvas.put("REACHABLE", .header, column: cell, row: 0)
         for (place, node) in cluster.nodes.enumerated() {
             let name = TextWidth.cutMiddle(names.fit(node.name, 0), cell - 1)
@@ -79,6 +90,7 @@ enum ClusterStrip {
         if let ends = cluster.cutLinks.first?.between {
             return ("Cut link: " + ends.joined(separator: " – "), .critical)
         }
+        if cluster.isOutOfContact { return ("No node answers", .critical) }
         let count = "\(cluster.servingCount) of \(cluster.nodes.count) serving"
         if cluster.lacksMajority { return ("\(count): no majority", .critical) }
         return cluster.nodes.count(where: \.isServing) * 2 > cluster.nodes.count
@@ -87,6 +99,10 @@ enum ClusterStrip {
 
     private static func drawEvidence(_ cluster: Cluster, _ state: any PanelContext, _ canvas: inout Canvas) {
         let troubled = cluster.nodes.filter { !$0.evidence.isEmpty || $0.state != .running }
+        guard !cluster.isOutOfContact else {
+            return FailoverView.put(
+                "No node answers this console. They may all be down, or the network to them.", .critical, &canvas)
+        }
         var texts: [Phrase] = troubled.map {
             ("\(state.brief($0))" + ($0.evidence.isEmpty ? "." : ": it \($0.evidence)."), $0.state.role)
         }
@@ -164,11 +180,6 @@ extension ProbeReading.Line {
         if let last = outages.last, last.to == nil { return (end - last.from, false) }
         return outages.compactMap { outage in outage.to.map { $0 - outage.from } }.max().map { ($0, true) }
     }
-}
-
-extension Cluster {
-    /// How many nodes serve; "?" if the state of one is not known.
-    package var servingCount: String { hasUnknownNodes ? "?" : "\(nodes.count(where: \.isServing))" }
 }
 
 extension MonitorState {

@@ -19,6 +19,7 @@ extension FailoverWords {
         case .down: return ("down", .critical)
         case .starting: return ("starting", .warning)
         case .minority: return ("minority", .critical)
+        case .unknown: return ("unknown", .warning)
         case .other: return (hasFocus ? "up" : "running", .dim)
         }
     }
@@ -35,6 +36,7 @@ extension NodeLane.Phase {
         case .starting: ("+", .warning)
         case .minority: ("!", .critical)
         case .cutOff: ("/", .critical)
+        case .unknown: ("?", .dim)
         }
     }
 }

@@ -12,7 +12,22 @@ enum FailoverEventsView {
                 key: state.isSnapshot ? nil : state.keyName(of: .nextPane), isFocused: state.failover.part == .events)
             box.drawBorder(in: area, &canvas)
         }
-        if layout.events.rows > 0 { canvas.draw(in: layout.events) { draw(timeline, state, &$0) } }
+        let note = aftermath(state, in: layout.events)
+        let list = layout.events.top(layout.events.rows - note.count)
+        if list.rows > 0 { canvas.draw(in: list) { draw(timeline, state, &$0) } }
+        for (row, line) in zip(list.endRow..., note) {
+            canvas.put(
+                line, state.monitor.aftermath.findings.isEmpty ? .good : .warning, column: list.column + 1, row: row)
+        }
+    }
+
+    /// The lines under the events that compare the present with the time before the incident. They take at most half the rows.
+    static func aftermath(_ state: any PanelContext, in area: Rect) -> [String] {
+        guard let text = state.monitor.aftermath.text, area.rows > 0, area.columns > 2 else { return [] }
+        let limit = max(1, area.rows / 2)
+        let lines = TextWidth.wrap(state.nodeNames.fit(text, 0), area.columns - 2, limit: limit + 1)
+        guard lines.count > limit else { return lines }
+        return lines.prefix(limit - 1) + [TextWidth.cutEnd(lines[limit - 1] + " …", area.columns - 2)]
     }
 
     private static func draw(_ timeline: FailoverTimeline, _ state: any PanelContext, _ canvas: inout Canvas) {

@@ -2,7 +2,8 @@
 ///
 /// The timeline and the events have a box each. A large panel adds the summary above them, and a wide one the replicas.
 /// A low panel has no boxes, and loses the queues' heading, the events and the lanes in this order. The headline, up to
-/// three queues and what is still safe are always shown. No place depends on the events, so the picture does not jump.
+/// three queues and what is still safe are always shown. No place depends on the events, and a status line
+/// takes its rows from them alone, so the picture does not jump.
 struct FailoverLayout: Hashable, Sendable {
     let summary: Rect?
     let timelineBox: Rect?
@@ -29,10 +30,13 @@ struct FailoverLayout: Hashable, Sendable {
     private static let maxQueueHeight = 9
     private static let summaryHeight = 5
 
-    init(_ size: Size, nodes: Int, queues wanted: Int, safe safeWanted: Int = 1, hasBars: Bool = true) {
+    /// - Parameter covered: The rows under `size` that status lines have taken.
+    init(_ size: Size, covered: Int = 0, nodes: Int, queues wanted: Int, hasBars: Bool = true) {
         let columns = size.columns
-        let (isBoxed, isLarge) = (size.rows >= 14, size.rows >= 32 && columns >= 100)
-        var room = size.rows
+        var room = size.rows + covered
+        let isBoxed = room >= 14
+        let isLarge = room >= 32 && columns >= 100
+        let safeWanted = columns < 140 ? 2 : 1
         func allot(_ wish: Int) -> Int {
             let taken = max(0, min(wish, room))
             room -= taken
@@ -73,18 +77,18 @@ struct FailoverLayout: Hashable, Sendable {
         lanes = next(laneRows)
         queueHead = headRows > 0 ? next(1).lowerBound : nil
         queues = next(queueRows * queueHeight)
+        let margin = isBoxed ? 2 : 1
+        safe = area(next(safeRows), from: margin, to: columns - margin)
         timelineBox = isBoxed ? area(top..<next(1).upperBound) : nil
-        let lower = next(eventRows + (isBoxed ? 2 : 0))
+        let lower = next(max(0, eventRows + (isBoxed ? 2 : 0) - covered))
         let replicasWidth = 30 + 11 * nodes
         let split = isLarge && nodes > 0 && columns - replicasWidth >= 96 ? columns - replicasWidth : columns
-        eventsBox = isBoxed ? area(lower, to: split) : nil
+        eventsBox = isBoxed && lower.count > 2 ? area(lower, to: split) : nil
         events = eventsBox?.inset(columns: 1, rows: 1) ?? area(lower)
         replicas = split < columns ? area(lower, from: split) : nil
-        safe = area(next(safeRows), from: 1, to: columns - 1)
 
-        let margin = isBoxed ? 2 : 1
         let labelWidth = columns < 50 ? 10 : columns < 70 ? 13 : columns < 110 ? 18 : columns < 170 ? 26 : 34
-        let wordWidth = columns < 50 ? 8 : columns < 110 ? 12 : 14
+        let wordWidth = columns < 50 ? 8 : columns < 110 ? 12 : 16
         label = margin..<margin + labelWidth
         words = columns - margin - wordWidth..<columns - margin
         cells = label.upperBound + 1..<max(label.upperBound + 2, words.lowerBound - 1)

@@ -110,7 +110,8 @@ extension FailoverPanel {
             return isShown ? [.status(nil)] : []
         }
         lossStatus = StatusMessage(
-            outcome: .failed, text: "\(state.words(of: newest)): press \(state.keyName(opening: .failover))")
+            outcome: .failed,
+            text: "\(state.nodeNames.fit(state.words(of: newest), 60)): press \(state.keyName(opening: .failover))")
         return lossStatus == state.status ? [] : [.status(lossStatus)]
     }
 
@@ -130,8 +131,9 @@ extension FailoverPanel {
     private mutating func move(_ action: Action, _ state: any PanelContext) {
         let timeline = state.failoverTimeline(state.panelSize)
         let rows = FailoverView.shownRows(rows(state.monitor), state)
-        let height = FailoverView.layout(state, FailoverView.body(state, state.panelSize).size, timeline, rows.count)
-            .events.rows
+        let area = FailoverView.layout(state, FailoverView.body(state, state.panelSize).size, timeline, rows.count)
+            .events
+        let height = area.rows - FailoverEventsView.aftermath(state, in: area).count
         // There are few queues, so the page keys move in the events.
         if action == .pageUp || action == .pageDown { part = .events }
         move(by: action.step?.lines(height: height) ?? 0, state.monitor, events: timeline.events, height: height)

@@ -26,7 +26,7 @@ package struct FailoverPanel: BackgroundPanel {
     }
 
     package static func write(_ state: any PanelContext, to document: inout SnapshotDocument) {
-        document.add("failover", FailoverReport(state.monitor.clusterLog))
+        document.add("failover", FailoverReport(state.monitor))
         document.add("timeline", state.monitor.timeline.value)
         document.add("faults", answer: state.monitor.faults)
         document.add("nodes", answer: state.monitor.nodes)
@@ -42,7 +42,7 @@ package struct FailoverPanel: BackgroundPanel {
     package mutating func afterAnswer(_ state: any PanelContext, hasSameLists: Bool) {
         guard !state.showsPast else { return lookBack(state.monitor) }
         let isAtRest = state.panel == .failover && state.dialog == nil && part == .queues
-        update(state.monitor, width: FailoverView.cellCount(state.panelSize), at: state.now, isAtRest: isAtRest)
+        update(state.monitor, at: state.now, isAtRest: isAtRest)
     }
 
     /// The part in which the arrow keys move.
@@ -138,10 +138,10 @@ package struct FailoverPanel: BackgroundPanel {
 
     // MARK: Updates
 
-    /// Updates the panel from the monitor. A frozen timeline is continued; a moving one freezes once it has shown the
-    /// whole incident, so that its confirms are kept. `isAtRest`: the picture is on the screen, and the user is not busy
+    /// Updates the panel from the monitor. A frozen timeline is continued; a moving one freezes soon after an
+    /// incident, so that its confirms are kept. `isAtRest`: the picture is on the screen, and the user is not busy
     /// with a dialog or the events.
-    package mutating func update(_ monitor: MonitorState, width: Int, at now: Duration, isAtRest: Bool) {
+    package mutating func update(_ monitor: MonitorState, at now: Duration, isAtRest: Bool) {
         let recording = monitor.clusterLog
         if let selected = selection, !rows(monitor).contains(where: { $0.id == selected }) { selection = nil }
         frozen?.recording.follow(recording)
@@ -158,14 +158,15 @@ package struct FailoverPanel: BackgroundPanel {
                 frozen = nil
             }
         }
-        if rest?.change != change || !isAtRest { rest = (change, now) }
+        // The picture of a node that is still away keeps changing.
+        let isLasting = recording.isPolled && recording.nodes.contains(where: \.isAway)
+        if rest?.change != change || !isAtRest || isLasting && !hasExpired { rest = (change, now) }
         if timeUntilLive(at: now) == .zero { (frozen, hasExpired) = (nil, true) }
-        guard frozen == nil, let incident = dueLoss(recording) else { return }
-        let timeline = self.timeline(monitor, width: width)
-        guard recording.now >= timeline.window.end else { return }
-        if timeline.hasRecovered || recording.now - incident.at > FailoverWindow.after {
-            frozen = Frozen(recording: recording, incident: incident, isAutomatic: true)
-        }
+        // A log that is built from polls has no confirms that it could lose.
+        guard frozen == nil, !recording.isPolled, let incident = dueLoss(recording),
+            recording.now - incident.at > FailoverWindow.after
+        else { return }
+        frozen = Frozen(recording: recording, incident: incident, isAutomatic: true)
     }
 
     /// An earlier state shows its last incident for as long as it has the confirms of that time.

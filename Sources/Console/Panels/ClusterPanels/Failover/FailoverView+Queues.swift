@@ -68,7 +68,9 @@ extension FailoverView {
             return
         }
         drawCells(seen, timeline.window, layout, state, row: line, &canvas)
-        let (word, role) = word(seen, timeline, width: layout.words.count)
+        let (word, role) =
+            state.monitor.cluster.isOutOfContact
+            ? ("unknown", .warning) : word(seen, timeline, width: layout.words.count)
         canvas.put(word, state.showsOldFigures ? .stale : role, endingAt: layout.words.upperBound, row: line)
     }
 
@@ -126,7 +128,8 @@ extension FailoverView {
     private static func word(
         _ seen: FailoverTimeline.QueueLine, _ timeline: FailoverTimeline, width: Int
     ) -> (String, ThemeRole) {
-        if seen.isLeaderUnknown { return ("unknown", .warning) }
+        let isUnobserved = seen.isPartlyUnobserved && !timeline.isLive && !seen.wasDown && seen.leaderlessTime == nil
+        if seen.isLeaderUnknown || isUnobserved { return ("unknown", .warning) }
         if seen.wasDown, !seen.isInMinority, seen.leader == nil || !timeline.isLive {
             guard let time = FailoverWords.downTime(seen, precision: timeline.precision) else {
                 return ("down", .critical)
@@ -142,7 +145,16 @@ extension FailoverView {
             let seconds = Double(known.count) * timeline.window.cell / 1_000
             return (Figures.rate(known.reduce(0.0) { $0 + Double($1) } / seconds) + "/s", .text)
         }
-        return (FailoverWords.outage(seen), seen.outageRole)
+        let outage = FailoverWords.outage(seen)
+        let withOutcome = seen.outage.gap == nil ? nil : takeover(of: seen.id, timeline).map { "\($0) \(outage)" }
+        return (withOutcome.flatMap { TextWidth.of($0) <= width ? $0 : nil } ?? outage, seen.outageRole)
+    }
+
+    /// How another node has taken a queue over; nil if none has.
+    private static func takeover(of queue: QueueID, _ timeline: FailoverTimeline) -> String? {
+        let kinds = timeline.events.filter { $0.event.isAbout(queue) }.map(\.event.kind)
+        if kinds.contains(.promoted) { return "promoted" }
+        return kinds.contains(.leaderElected) ? "elected" : nil
     }
 
     /// Explains the signs in the lower border, up to the column `end`.
@@ -151,10 +163,11 @@ extension FailoverView {
     ) {
         let focus = timeline.focus.map { TextWidth.cutMiddle($0.name, 18) } ?? "nothing"
         let gap = timeline.queues.contains(where: \.isMeasured) ? "outage" : "possibly no leader"
-        let phases: [(NodeLane.Phase, String)] = [
+        let meanings: [(NodeLane.Phase, String)] = [
             (.down, "down"), (.leader, "leads \(focus)"), (.follower, "follows"), (.starting, "starting"),
-            (.cutOff, "cut off"), (.minority, "minority"),
+            (.cutOff, "cut off"), (.minority, "minority"), (.unknown, "unknown"),
         ]
+        let phases = meanings.filter { phase, _ in timeline.lanes.contains { $0.phases.contains(phase) } }
         var pen = 2
         for (sign, role, meaning) in [(gapSign(state.glyphs), ThemeRole.warning, gap)]
             + phases.map({ ($0.look.sign, $0.look.role, $1) })

@@ -9,22 +9,35 @@ extension FailoverView {
         func part(_ from: Int, _ to: Int) -> Rect {
             Rect(column: from, row: area.row, columns: to - from, rows: area.rows)
         }
-        let source = timeline.clients == nil ? "not counted here" : nil
-        canvas.draw(TitledBox("Messages", note: source), in: part(0, first)) { put(counts(timeline), &$0) }
+        canvas.draw(TitledBox(timeline.clients == nil ? "Messages" : counted(state).title), in: part(0, first)) {
+            canvas in
+            guard timeline.clients == nil else { return put(counts(timeline, state, namesSource: false), &canvas) }
+            put("Losses are not counted." + (probeOffer(state).map { " Press \($0)." } ?? ""), .dim, &canvas)
+        }
         canvas.draw(TitledBox("Outage"), in: part(first, second)) { put(outages(timeline), &$0) }
         canvas.draw(TitledBox("Safety"), in: part(second, area.columns)) { drawSafe(state, &$0) }
     }
 
-    /// The confirmed, lost and duplicated messages of Warren's own clients.
-    static func counts(_ timeline: FailoverTimeline) -> [Figure] {
-        func figure(_ label: String, _ count: Int?, none: ThemeRole, some: ThemeRole) -> Figure {
-            count.map { (label, $0.grouped, $0 > 0 ? some : none) } ?? (label, Figures.notProvided, .dim)
-        }
-        let clients = timeline.clients
+    /// Whose messages are counted. Those of the applications never are.
+    private static func counted(_ state: any PanelContext) -> (title: String, owner: String) {
+        state.monitor.recordsTimeline ? ("Demo's checked messages", "demo") : ("Probe's messages", "probe")
+    }
+
+    /// "p to start a probe"; nil if none can be started.
+    static func probeOffer(_ state: any PanelContext) -> String? {
+        state.refusal(of: .probe) == nil ? "\(state.keyName(of: .probe)) to start a probe" : nil
+    }
+
+    /// The confirmed, lost and duplicated messages of Warren's own clients; empty if none run.
+    static func counts(_ timeline: FailoverTimeline, _ state: any PanelContext, namesSource: Bool = true) -> [Figure] {
+        guard let clients = timeline.clients else { return [] }
         return [
-            figure("confirmed", clients?.confirmed, none: .text, some: .text),
-            figure("LOST", clients?.lost, none: .good, some: .critical),
-            figure("duplicated", clients?.duplicated, none: .text, some: .warning),
+            ("confirmed", clients.confirmed.grouped, .text),
+            (
+                namesSource ? "\(counted(state).owner) lost" : "lost", clients.lost.grouped,
+                clients.lost > 0 ? .critical : .good
+            ),
+            ("duplicated", clients.duplicated.grouped, clients.duplicated > 0 ? .warning : .text),
         ]
     }
 
@@ -41,8 +54,9 @@ extension FailoverView {
         let waited = others.filter { $0.outage.gap != nil || $0.leaderlessTime != nil }
         let isMeasured = !others.contains { $0.outage == .notMeasured }
         let none = timeline.incident == nil ? Figures.notProvided : isMeasured ? "none" : "not measured"
+        let isUnknown = timeline.queues.contains { $0.isPartlyUnobserved || $0.isLeaderUnknown }
         return [
-            figure(isBack ? "was down" : "down", down, .critical, else: "none"),
+            figure(isBack ? "was down" : "down", down, .critical, else: isUnknown ? "unknown" : "none"),
             figure("waited", waited, .warning, else: none),
             figure("no gap", others.filter { $0.outage == .none }, .good, else: none),
         ]
@@ -78,7 +92,7 @@ extension FailoverView {
                 let placement = placement(of: row.id, state.monitor)
                 for (place, node) in recording.nodes.enumerated() where placement.members.contains(node.name) {
                     let (word, role): (String, ThemeRole) =
-                        if node.state == .unknown {
+                        if node.state == .unknown || recording.cluster.isOutOfContact {
                             ("? unknown", .warning)
                         } else if !node.state.isServing || !placement.online.contains(node.name) {
                             ("× offline", .critical)

@@ -1,3 +1,4 @@
+import Foundation
 import WarrenRecording
 import WarrenReports
 
@@ -49,9 +50,8 @@ enum FailoverView {
     static func layout(
         _ state: any PanelContext, _ size: Size, _ timeline: FailoverTimeline, _ queues: Int
     ) -> FailoverLayout {
-        let safe = TextWidth.wrap(StillSafe(state.monitor.clusterLog).shortSentence, size.columns - 2, limit: 2)
-        return FailoverLayout(
-            size, nodes: timeline.lanes.count, queues: queues, safe: max(1, safe.count),
+        FailoverLayout(
+            size, covered: state.coveredRows, nodes: timeline.lanes.count, queues: queues,
             hasBars: timeline.queues.contains(where: \.isMeasured))
     }
 
@@ -72,6 +72,8 @@ enum FailoverView {
         }
         let key = state.keyName(of: .pause)
         guard let time = state.failover.timeUntilLive(at: state.now) else { return "paused; \(key) live" }
+        let log = state.monitor.clusterLog
+        if log.isPolled, log.nodes.contains(where: \.isAway) { return "\(key) shows the last seconds" }
         return "live in \(Int((time / .seconds(1)).rounded(.up)))s, or \(key)"
     }
 
@@ -98,12 +100,13 @@ enum FailoverView {
         let width = canvas.size.columns - (isBoxed ? 5 : 2)
         var pieces = [headline(timeline, state, width: width)]
         if timeline.incident != nil, layout.summary == nil {
-            pieces += counts(timeline).map { ("\($0.label) \($0.value)", $0.role) }
+            pieces += counts(timeline, state).map { ("\($0.label) \($0.value)", $0.role) }
         }
         // The number of lost messages always stays. The other numbers are removed first, then the headline is cut.
         func excess() -> Int { pieces.reduce(-2) { $0 + TextWidth.of($1.text) + 2 } - width }
         if excess() > 0, pieces.count == 4 { pieces.remove(at: 1) }
         if excess() > 0, pieces.count == 3 { pieces.removeLast() }
+        if excess() > 0 { pieces[0].text = state.nodeNames.fit(pieces[0].text, 0) }
         pieces[0].text = TextWidth.cutEnd(pieces[0].text, max(1, TextWidth.of(pieces[0].text) - excess()))
         var pen = isBoxed ? 2 : 0
         for (text, role) in pieces { pen += canvas.put(" \(text) ", role, column: pen, row: layout.header) }
@@ -114,7 +117,16 @@ enum FailoverView {
     ) -> (text: String, role: ThemeRole) {
         guard let incident = timeline.incident else {
             let problem = state.problem ?? state.monitor.timeline.error?.message ?? earlierFailure(state)
-            return problem.map { ($0, .critical) } ?? (idleText(state), .title)
+            return (state.nodeNames.fit(problem ?? idleText(state), width), problem == nil ? .title : .critical)
+        }
+        let restarts = state.failover.recording(state.monitor).restarts(in: incident)
+        if let last = restarts.last {
+            let nodes = restarts.count == 1 ? state.nodeNames.fit(last.node, 0) : restarts.count.counting("node")
+            let outage = FailoverWords.length(least: 0, most: last.at - incident.earliest)
+            return (
+                "\(nodes) restarted \(FailoverWords.clock(of: incident, timeline, on: state.clock)), down for \(outage)",
+                .title
+            )
         }
         let node = incident.cause.kind == .leaderLost ? incident.cause.subject : incident.cause.node
         let now = state.monitor.clusterLog.nodes.first { $0.name == node }?.state
@@ -157,6 +169,7 @@ enum FailoverView {
         if let node = state.monitor.cluster.nodes.first(where: { $0.state == .draining }) {
             return "\(node.name) is in maintenance: its quorum queue members are stopped."
         }
+        guard !state.monitor.cluster.isOutOfContact else { return "No node answers." }
         guard !state.monitor.cluster.hasUnknownNodes else { return "The state of some nodes is not known." }
         guard state.monitor.injectsFaults else {
             return "All nodes are up. If a queue loses its leader, this panel shows it."
@@ -168,11 +181,13 @@ enum FailoverView {
 
     /// Fills a canvas with what is still safe.
     static func drawSafe(_ state: any PanelContext, _ canvas: inout Canvas) {
-        let safe = StillSafe(state.monitor.clusterLog)
+        let safe = state.monitor.stillSafe
         let isStopped = safe.total > 1 && state.monitor.cluster.lacksMajority || !safe.inMinority.isEmpty
         let role: ThemeRole = isStopped ? .critical : safe.isSafe || safe.total <= 1 ? .text : .warning
-        let fits = TextWidth.wrap(safe.sentence, canvas.size.columns).count <= canvas.size.rows
-        put(fits ? safe.sentence : safe.shortSentence, role, &canvas)
+        let names = state.nodeNames
+        let sentence = names.fit(safe.sentence, canvas.size.columns * canvas.size.rows)
+        let fits = TextWidth.wrap(sentence, canvas.size.columns).count <= canvas.size.rows
+        put(fits ? sentence : names.fit(safe.shortSentence, 0), role, &canvas)
     }
 
     // MARK: Time
@@ -190,7 +205,7 @@ enum FailoverView {
         canvas.put(title, .header, endingAt: layout.words.upperBound, row: row)
         // Keep the labels ten cells apart.
         let apart = 10.0 * window.cell
-        let steps = [100.0, 200, 500, 1_000, 2_000, 5_000, 10_000, 20_000, 50_000, 100_000]
+        let steps = [100.0, 200, 500, 1_000, 2_000, 5_000, 10_000, 20_000, 50_000, 100_000, 200_000, 600_000]
         let step = steps.first { $0 >= apart } ?? apart
         let origin = timeline.isLive ? "now" : window.origin > timeline.incident?.at ?? .infinity ? "repair" : "0"
         var end = 0
@@ -207,7 +222,7 @@ enum FailoverView {
     }
 
     private static func cellWidth(_ milliseconds: Double) -> String {
-        milliseconds < 1_000 ? "\(Int(milliseconds)) ms" : "\(Int(milliseconds / 1_000)) s"
+        milliseconds < 1_000 ? "\(Int(milliseconds)) ms" : "\((milliseconds / 1_000).formatted()) s"
     }
 
     private static func label(_ milliseconds: Double) -> String {
@@ -228,7 +243,8 @@ enum FailoverView {
         for case let (place, phase?) in lane.phases.enumerated() {
             canvas.put(String(phase.look.sign), phase.look.role, column: layout.cells.lowerBound + place, row: row)
         }
-        let (word, role) = FailoverWords.lane(lane, hasFocus: timeline.focus != nil)
+        let isKnown = !state.monitor.cluster.isOutOfContact
+        let (word, role) = isKnown ? FailoverWords.lane(lane, hasFocus: timeline.focus != nil) : ("unknown", .warning)
         canvas.put(word, isOld ? .stale : role, endingAt: layout.words.upperBound, row: row)
     }
 }

@@ -34,18 +34,13 @@ package struct NodeContext: Hashable, Sendable {
         for node in cluster.nodes { nodes[node.name] = node }
         partition = cluster.partition
         queues = monitor.queues.value?.items
-        if queues != nil { isWhole = Self.isWhole(monitor) }
+        isWhole = monitor.loadedReplicas.value?.omission == nil
         for queue in monitor.leadership.value ?? [] {
             for (node, entries) in queue.lag { lags[node] = max(lags[node] ?? 0, entries) }
         }
         injectsFaults = monitor.injectsFaults
         faults = injectsFaults ? monitor.faults.value?.links : cluster.isAsked ? cluster.cutLinks : nil
         unconfirmed = Set(cluster.unconfirmedLinks.joined()).union(cluster.nodes.filter { !$0.isServing }.map(\.name))
-    }
-
-    package static func isWhole(_ monitor: MonitorState) -> Bool {
-        monitor.queues.value?.isWhole == true && monitor.listedQueues.vhost == nil
-            && monitor.listedQueues.nameFilter.isEmpty && monitor.counted == nil && monitor.hidden(from: .queues) == nil
     }
 
     /// The state of a node; nil if it is unknown.

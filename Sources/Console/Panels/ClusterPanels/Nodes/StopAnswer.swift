@@ -9,41 +9,16 @@ package struct StopAnswer: Sendable {
 
     /// Nil for a node that is away or is the only one.
     init?(_ node: String, _ monitor: MonitorState) {
-        let nodes = monitor.cluster.nodes
-        guard nodes.count > 1, monitor.cluster[node]?.isAway == false else { return nil }
-        guard let page = monitor.queues.value else {
-            (word, reason, role) = ("unknown", "the queues have not been read", .warning)
+        guard monitor.cluster.nodes.count > 1, monitor.cluster[node]?.isAway == false else { return nil }
+        let check = StopCheck(of: node, monitor)
+        guard let answer = check.objections.first?.answer else {
+            word = "yes"
+            reason = "no queue would stop"
+            role = .good
             return
         }
-        let check = StopCheck(of: node, monitor)
-        let impact = check.impact
-        let partial =
-            NodeContext.isWhole(monitor)
-            ? nil : "only \(page.items.count.counting("queue")) of this view could be checked"
-        let returning = nodes.first {
-            $0.name != node
-                && ($0.state == .starting || $0.isServing && !StopCheck.behind(on: $0.name, monitor).isEmpty)
-        }
-        if impact.stopsCluster, let returning, !returning.isServing {
-            (word, reason, role) = (
-                "wait", "the cluster would have no majority until \(returning.name) is serving", .warning
-            )
-        } else if impact.stopsCluster {
-            (word, reason, role) = ("no", "the cluster would lose its majority", .critical)
-        } else if !impact.losesMajority.isEmpty {
-            let cause = returning.map { ", until \($0.name) has caught up" } ?? ""
-            (word, role) = (returning == nil ? "no" : "wait", returning == nil ? .critical : .warning)
-            reason = "\(ClusterSnapshot.list(impact.losesMajority)) would have no majority\(cause)"
-        } else if let doubt = check.doubt ?? partial {
-            (word, reason, role) = ("unknown", doubt, .warning)
-        } else if !impact.unavailable.isEmpty {
-            let (stopped, lost) = (impact.unavailable, impact.transient)
-            (word, role) = ("\(Figures.count(stopped.count)) unavailable", .warning)
-            reason =
-                "\(ClusterSnapshot.list(impact.unavailable)) would be unavailable until it is back"
-                + (lost.isEmpty ? "" : "; \(ClusterSnapshot.list(lost)) would be lost (not durable)")
-        } else {
-            (word, reason, role) = ("yes", "no queue would stop", .good)
-        }
+        word = answer == .unavailable ? "\(Figures.count(check.impact.unavailable.count)) unavailable" : answer.rawValue
+        reason = check.objections.filter { $0.answer == answer }.map(\.reason).joined(separator: "; ")
+        role = answer == .no ? .critical : .warning
     }
 }

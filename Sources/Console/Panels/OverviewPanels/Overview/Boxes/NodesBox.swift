@@ -1,3 +1,5 @@
+import WarrenReports
+
 /// The nodes: one line for each, or side by side if the box has fewer lines.
 struct NodesBox: BoxView {
     /// The columns that a node needs beside others.

@@ -1,0 +1,70 @@
+/// The short name of each node of a cluster: the part of its name that differs from the names of the others.
+///
+/// | Name | Short name |
+/// | --- | --- |
+/// | `warren2@localhost` | `warren2` |
+/// | `rabbit@mq-2` | `mq-2` |
+/// | `rabbit@orders-mq-server-1.orders-mq-nodes.prod` | `server-1` |
+package struct ShortNames: Hashable, Sendable {
+    private struct Name: Hashable {
+        let whole, short: String
+    }
+
+    private static let separators: Set<Character> = ["@", ".", "-", "_"]
+
+    /// Longer names are hard to tell apart.
+    private static let maxLength = 32
+
+    /// The longest first, because one name may be the beginning of another.
+    private let names: [Name]
+
+    /// A single node is called by its host, without the domain.
+    package init(_ names: [String]) {
+        let distinct = Array(Set(names))
+        let short = distinct.count == 1 ? distinct.map(Self.host) : Self.differences(of: distinct)
+        self.names = zip(distinct, short).filter { !$0.isEmpty && !$1.isEmpty }.map(Name.init)
+            .sorted { ($0.whole.count, $0.whole) > ($1.whole.count, $1.whole) }
+    }
+
+    /// Whether the full names are so long that the short ones are better even where there is room.
+    package var isPreferred: Bool { names.first?.whole.count ?? 0 > Self.maxLength }
+
+    /// A text in which every node has its short name.
+    package func shorten(_ text: String) -> String {
+        names.first { $0.whole == text }?.short ?? names.reduce(text) { $0.replacing($1.whole, with: $1.short) }
+    }
+
+    private static func host(of name: String) -> String {
+        guard let host = name.split(separator: "@").dropFirst().first, host.first?.isLetter == true, host.contains(".")
+        else { return name }
+        return String(host.prefix { $0 != "." })
+    }
+
+    /// Leaves out the words with which all names begin and end.
+    private static func differences(of names: [String]) -> [String] {
+        let split = names.map(words)
+        guard let first = split.first, let fewest = split.map(\.count).min(), fewest > 0 else { return names }
+        var start = (0..<fewest - 1).prefix { place in split.allSatisfy { $0[place] == first[place] } }.count
+        let shared = (1..<fewest - start).prefix { place in
+            split.allSatisfy { $0[$0.count - place] == first[first.count - place] }
+        }.count
+        // A bare number is no name, so it keeps the words before it, up to the beginning of the host.
+        while start > 0, first[start - 1].last != "@", split.contains(where: { $0[start].first?.isLetter != true }) {
+            start -= 1
+        }
+        let short = split.map { $0[start..<$0.count - shared].joined() }.map { shared > 0 ? String($0.dropLast()) : $0 }
+        return Set(short).count == names.count ? short : names
+    }
+
+    /// Each word keeps the separator after it.
+    private static func words(of name: String) -> [Substring] {
+        var words: [Substring] = []
+        var rest = name[...]
+        while !rest.isEmpty {
+            let end = rest.firstIndex(where: separators.contains).map(rest.index(after:)) ?? rest.endIndex
+            words.append(rest[..<end])
+            rest = rest[end...]
+        }
+        return words
+    }
+}

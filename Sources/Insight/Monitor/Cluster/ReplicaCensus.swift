@@ -1,0 +1,72 @@
+import WarrenBasics
+package import WarrenDiagnosis
+package import WarrenManagementModel
+
+/// The queues of a broker with the nodes that hold them, as the evidence for a ``StopCheck``.
+package struct ReplicaCensus: Sendable {
+    /// So many statuses are asked for at once.
+    private static let concurrency = 4
+
+    /// The queues as they were listed.
+    package let queues: [QueueInfo]
+    /// What the members of some quorum queues have reported of themselves.
+    let statuses: [QueueLeadership]
+    /// The quorum queues for which the broker has given no such report, although it was asked.
+    let unverified: [QueueID]
+    /// Which queues are missing, as a clause; nil if it has every queue of the broker.
+    package let omission: String?
+
+    /// A list that has every queue in all vhosts, and the status of every quorum queue with a member on a node.
+    package static func list(around node: String) -> PolledList<ReplicaCensus> {
+        PolledList("replicas") { endpoint, _ throws(EndpointError) in try await read(endpoint, around: node) }
+    }
+
+    private static func read(_ endpoint: any Inspecting, around node: String) async throws(EndpointError) -> Self {
+        let user = try await endpoint.capabilities().user
+        let vhosts = try await endpoint.vhosts()
+        let queues = try await endpoint.everyQueue(vhost: nil, withStatistics: true)
+        let replicated = queues.filter {
+            $0.type == .quorum && $0.members?.count ?? 0 > 1 && $0.members?.contains(node) == true
+        }
+        var statuses: [QueueLeadership] = []
+        for start in stride(from: 0, to: replicated.count, by: concurrency) {
+            let results = await replicated[start...].prefix(concurrency).mapAtOnce { queue throws(EndpointError) in
+                try await QueueLeadership.ask(endpoint, aboutListed: queue)
+            }
+            for result in results { statuses.append(try result.get()) }
+        }
+        return Self(
+            queues: queues, statuses: statuses, unverified: statuses.filter(\.replicas.isEmpty).map(\.id),
+            omission: omission(for: user, among: vhosts))
+    }
+
+    /// The queues that a user may not read.
+    fileprivate static func omission(for user: EndpointUser?, among vhosts: [VhostInfo]) -> String? {
+        if let user, !user.has(.monitoring) {
+            return "user \(user.name) lacks the monitoring tag, and may not see all queues"
+        }
+        let closed = vhosts.filter(\.isClosed).map(\.name)
+        return closed.isEmpty ? nil : "the user may not read the queues of vhost \(closed.listed)"
+    }
+}
+
+extension MonitorState {
+    /// The queues that the console has loaded. Only those that are watched have a status.
+    package var loadedReplicas: Sample<ReplicaCensus> {
+        queues.map { page in
+            let isFiltered = listedQueues.vhost != nil || !listedQueues.nameFilter.isEmpty
+            let isPart = !page.isWhole || isFiltered || counted != nil
+            let part = isPart ? "only \(page.items.count.counting("queue")) of this view could be checked" : nil
+            return ReplicaCensus(
+                queues: page.items, statuses: leadership.value ?? [], unverified: [],
+                omission: part ?? ReplicaCensus.omission(for: capabilities?.user, among: vhosts.value ?? []))
+        }
+    }
+
+    /// What is still safe, for all queues that are loaded.
+    package var stillSafe: StillSafe {
+        let census = loadedReplicas.value
+        return StillSafe(
+            clusterLog, listed: census?.queues ?? [], hasAllQueues: census.map { $0.omission == nil } ?? false)
+    }
+}

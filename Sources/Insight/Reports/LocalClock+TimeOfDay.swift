@@ -1,0 +1,18 @@
+package import WarrenManagementModel
+
+extension LocalClock {
+    /// The seconds since midnight of "14:02" or "14:02:10"; nil for any other text.
+    package static func secondsOfDay(_ text: some StringProtocol) -> Int? {
+        let parts = text.split(separator: ":", omittingEmptySubsequences: false).map { UInt8($0) ?? .max }
+        guard (2...3).contains(parts.count), parts[0] < 24, parts.allSatisfy({ $0 < 60 }) else { return nil }
+        return zip(parts, [3_600, 60, 1]).reduce(0) { $0 + Int($1.0) * $1.1 }
+    }
+
+    /// The time at which this clock shows so many seconds since midnight, within 12 hours of another time. Both are seconds
+    /// since 1970.
+    func moment(showing secondsOfDay: Int, near time: Double) -> Double {
+        let day = 86_400.0
+        let onFirstDay = Double(secondsOfDay) - offset / .seconds(1)
+        return onFirstDay + ((time - onFirstDay) / day).rounded() * day
+    }
+}

@@ -1,0 +1,146 @@
+import WarrenBasics
+import WarrenDiagnosis
+package import WarrenManagementModel
+package import WarrenMonitor
+
+/// The answer to a script's question about one node: what `warren check --safe-to-stop` and `--caught-up` print.
+package struct NodeGate {
+    package enum Question: String, Sendable {
+        case safeToStop = "safe to stop"
+        case caughtUp = "caught up"
+    }
+
+    /// How long to look for an answer.
+    package struct Times {
+        /// There is no yes before this time, so that a node that fails again and again is noticed.
+        let observation: Duration
+        /// How much longer to wait for a yes.
+        let wait: Duration
+        /// How much longer again to wait for the data of a slow broker.
+        let timeout: Duration
+
+        package init(observation: Duration, wait: Duration, timeout: Duration) {
+            self.observation = observation
+            self.wait = wait
+            self.timeout = timeout
+        }
+    }
+
+    private static let tick = Duration.milliseconds(500)
+
+    private let question: Question
+    private let node: String
+    /// The objections that stand, the strongest first, and those that the user has accepted.
+    private let objections, accepted: [StopCheck.Objection]
+
+    package var isYes: Bool { objections.isEmpty }
+    /// "yes", "no", "wait" or "unknown". Queues that would be unavailable make it a no, unless that is accepted.
+    private var answer: String {
+        objections.first.map { $0.answer == .unavailable ? "no" : $0.answer.rawValue } ?? "yes"
+    }
+
+    /// Judges a state in which `census` was polled. Mutes and the chosen virtual host play no part.
+    package init(
+        _ question: Question, node: String, accepting risks: [StopCheck.Risk], _ state: MonitorState,
+        census: Sample<ReplicaCensus>
+    ) {
+        self.question = question
+        self.node = node
+        let all =
+            question == .safeToStop
+            ? StopCheck(of: node, state, census: census).objections : StopCheck.lag(of: node, state, census: census)
+        accepted = all.filter { $0.risk.map(risks.contains) == true }
+        objections = all.filter { $0.risk.map(risks.contains) != true }
+    }
+
+    /// Observes a broker until the answer is yes or the time is up.
+    ///
+    /// - Parameter progress: Gets a line about what is happening, twice a second.
+    /// - Throws: The endpoint's error if it refuses the user or never answers, and `notFound` if the cluster has no such node.
+    package static func observe(
+        _ question: Question, node: String, accepting risks: [StopCheck.Risk], at endpoints: [PollingClient.Endpoint],
+        times: Times,
+        progress: (String) -> Void
+    ) async throws -> NodeGate {
+        let census = ReplicaCensus.list(around: node)
+        let (states, publish) = AsyncStream.makeStream(of: MonitorState?.self)
+        let client = PollingClient(
+            endpoints: endpoints, visible: [.overview, .nodes, .queues, .leadership, .list(census)]
+        ) {
+            publish.yield($0)
+        }
+        let polling = Task { await client.run() }
+        let clock = Task {
+            defer { publish.finish() }
+            while true {
+                try await Task.sleep(for: tick)
+                publish.yield(nil)
+            }
+        }
+        defer {
+            polling.cancel()
+            clock.cancel()
+        }
+        var state = MonitorState(endpoints: endpoints.map(\.address))
+        for await news in states {
+            state = news ?? state
+            guard news == nil else { continue }
+            state.time = client.now
+            let overtime = state.time - times.observation - times.wait
+            try state.requireNode(node, isWaiting: state.time < times.wait)
+            let gate = NodeGate(question, node: node, accepting: risks, state, census: state[census])
+            if gate.isYes, state.time >= times.observation { return gate }
+            let mayTurnToYes = gate.objections.contains(where: \.awaitsData) && state.status.error == nil
+            if overtime >= (mayTurnToYes ? times.timeout : .zero) {
+                guard state.capabilities != nil else {
+                    throw state.status.error ?? .timedOut(state.endpoint, after: state.time)
+                }
+                return gate
+            }
+            progress(
+                "Observing (\(Figures.wholeAge(state.time)))" + (gate.objections.first.map { ": " + $0.reason } ?? ""))
+        }
+        throw CancellationError()
+    }
+
+    /// The answer, and then one line for each reason. Names may contain control characters.
+    package var lines: [String] {
+        let reasons = objections.map { objection in
+            "  \(objection.answer.rawValue): \(objection.reason)"
+                + (objection.risk.map { " (--accept \($0.rawValue))" } ?? "")
+        }
+        return ["\(node) \(question.rawValue): \(answer)"] + reasons
+            + accepted.map { "  accepted: \($0.reason)" }
+    }
+
+    package var document: JSONValue {
+        func json(_ objection: StopCheck.Objection) -> JSONValue {
+            .object([
+                "answer": .string(objection.answer.rawValue), "reason": .string(objection.reason),
+                "risk": objection.risk.map { .string($0.rawValue) } ?? .null,
+            ])
+        }
+        return .object([
+            "node": .string(node), "answer": .string(answer), "reasons": .array(objections.map(json)),
+            "accepted": .array(accepted.map(json)), "error": .null,
+        ])
+    }
+
+    /// The document of a question that could not be answered. It has the same fields as any other.
+    package static func document(node: String, error: String) -> JSONValue {
+        .object([
+            "node": .string(node), "answer": "unknown", "reasons": .array([]), "accepted": .array([]),
+            "error": .string(error),
+        ])
+    }
+}
+
+extension MonitorState {
+    /// - Parameter isWaiting: Whether the broker may still be starting, so that it is no error if it cannot be reached.
+    fileprivate func requireNode(_ name: String, isWaiting: Bool) throws(EndpointError) {
+        if case .refused(let error) = status { throw error }
+        if let error = status.error, capabilities == nil, !isWaiting { throw error }
+        guard cluster.hasAllNodes, !cluster.nodes.isEmpty, cluster[name] == nil else { return }
+        throw .notFound("node '\(name)'; the cluster has \(cluster.nodes.map(\.name).joined(separator: ", "))")
+    }
+}

@@ -1,0 +1,35 @@
+import ArgumentParser
+import WarrenMonitor
+import WarrenReports
+
+/// The options with which `warren check` answers a question about one node.
+struct GateOptions: ParsableArguments {
+    @Option(help: ArgumentHelp("Say whether this node may be stopped now.", valueName: "node"))
+    var safeToStop: String?
+
+    @Option(help: ArgumentHelp("Say whether this node serves, and its members have caught up.", valueName: "node"))
+    var caughtUp: String?
+
+    @Option(help: ArgumentHelp("How long to wait for a yes.", valueName: "seconds"))
+    var wait: Int?
+
+    @Option(
+        help: ArgumentHelp(
+            "Say yes despite this risk. Can be repeated. The loss of a majority cannot be accepted.", valueName: "risk")
+    )
+    var accept: [StopCheck.Risk] = []
+
+    /// Nil for an ordinary check.
+    var question: (NodeGate.Question, node: String)? {
+        safeToStop.map { (.safeToStop, $0) } ?? caughtUp.map { (.caughtUp, $0) }
+    }
+
+    func validate() throws {
+        if safeToStop != nil, caughtUp != nil { throw ValidationError("use either --safe-to-stop or --caught-up") }
+        if question == nil, wait != nil || !accept.isEmpty {
+            throw ValidationError("--wait and --accept require --safe-to-stop or --caught-up")
+        }
+    }
+}
+
+extension StopCheck.Risk: ExpressibleByArgument {}

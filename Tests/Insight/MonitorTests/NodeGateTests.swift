@@ -1,0 +1,129 @@
+import Testing
+import WarrenManagementModel
+import WarrenReports
+
+@testable import WarrenDiagnosis
+@testable import WarrenMonitor
+
+/// `warren check --safe-to-stop a` on five nodes.
+@Suite struct NodeGateTests {
+    private static let nodes = ["a", "b", "c", "d", "e"]
+    private static let orders = QueueInfo.placed("orders", .quorum, on: ["a", "b", "c"])
+
+    private var state = MonitorState(endpoints: [])
+
+    init() {
+        state.status = .live
+        state.time = .seconds(100)
+        tell([])
+    }
+
+    private mutating func tell(_ events: [ClusterTimeline.Event], down: [String] = []) {
+        let nodes = Self.nodes.map { ClusterTimeline.Node(name: $0, state: down.contains($0) ? .down : .running) }
+        state.clusterLog = ClusterLog()
+        state.clusterLog.merge(ClusterTimeline(now: 1_000_000, wallClock: 0, nodes: nodes, events: events))
+    }
+
+    /// - Parameter behind: For each node, by how many entries its member of `orders` is behind.
+    private func gate(
+        _ question: NodeGate.Question = .safeToStop, _ others: [QueueInfo] = [], behind: [String: Int] = [:],
+        accepting risks: [StopCheck.Risk] = [], omission: String? = nil
+    ) -> NodeGate {
+        let replicas = ["a", "b", "c"].map { node in
+            var replica = ReplicaStatus(node: node)
+            replica.state = behind[node] == nil && node != "c" ? "leader" : "follower"
+            replica.lastLogIndex = 9_000 - (behind[node] ?? 0)
+            return replica
+        }
+        let census = ReplicaCensus(
+            queues: [Self.orders] + others, statuses: [QueueLeadership(Self.orders, replicas: replicas)],
+            unverified: [], omission: omission)
+        return NodeGate(
+            question, node: "a", accepting: risks, state, census: Sample(value: census, sampledAt: state.time))
+    }
+
+    @Test("it says yes if every queue of the node keeps a majority that has caught up")
+    func yes() {
+        #expect(gate().lines == ["a safe to stop: yes"] && gate(.caughtUp).isYes)
+    }
+
+    @Test("with one node down it refuses only where a queue would lose its majority, and that cannot be accepted")
+    mutating func oneNodeDown() {
+        tell([], down: ["e"])
+        #expect(gate().isYes)
+        tell([], down: ["b"])
+        #expect(
+            gate(accepting: StopCheck.Risk.allCases).lines == [
+                "a safe to stop: no", "  no: orders would have no majority",
+            ])
+    }
+
+    @Test("it waits while other members are behind, also if all of them are", arguments: [["b"], ["b", "c"]])
+    func membersBehind(nodes: [String]) {
+        let lines = gate(behind: Dictionary(uniqueKeysWithValues: nodes.map { ($0, 5_000) })).lines
+        #expect(lines.last == "  wait: orders would have no majority, until b has caught up")
+    }
+
+    @Test("a restarted node has caught up only when it serves and its members have the leader's log")
+    mutating func caughtUp() {
+        #expect(
+            gate(.caughtUp, behind: ["a": 5_000]).lines == [
+                "a caught up: wait", "  wait: its members of orders have not caught up",
+            ])
+        tell([], down: ["a"])
+        #expect(gate(.caughtUp).lines.last == "  wait: it is down")
+    }
+
+    /// RabbitMQ 4.3.6 lists a replica that has stopped replicating as online, and `node-is-quorum-critical` passes.
+    @Test("a stream is never verified: the answer names the command that can, and the risk that accepts it")
+    func stream() {
+        let log = QueueInfo.placed("log", .stream, on: Self.nodes)
+        let refused = gate(.safeToStop, [log])
+        #expect(refused.lines.first == "a safe to stop: unknown")
+        #expect(refused.lines[1].hasSuffix("'rabbitmq-streams stream_status' does (--accept unverified-streams)"))
+        #expect(gate(.safeToStop, [log], accepting: [.unverifiedStreams]).isYes)
+    }
+
+    @Test("accepting that queues are unavailable does not accept that others are lost")
+    func risks() {
+        var replies = QueueInfo.placed("replies", on: ["a"])
+        replies.durable = false
+        let queues = [.placed("mail", on: ["a"]), replies]
+        #expect(
+            gate(.safeToStop, queues, accepting: [.unavailableQueues]).lines == [
+                "a safe to stop: no",
+                "  unavailable: replies would be lost (exclusive or not durable) (--accept transient-queues)",
+                "  accepted: mail would be unavailable until it is back",
+            ])
+    }
+
+    @Test("what the user may not read is unknown, whatever is accepted")
+    func closedVhost() {
+        #expect(
+            gate(accepting: StopCheck.Risk.allCases, omission: "vhost shop is closed").lines.first
+                == "a safe to stop: unknown")
+    }
+
+    @Test(
+        "a peer that has just been frozen is not relied on, and the longer the more often it was",
+        arguments: [([10.0], false), ([70], true), ([130, 110, 90, 70], false), ([320, 300, 280, 260], true)])
+    mutating func freezes(secondsAgo: [Double], isSafe: Bool) {
+        tell(
+            secondsAgo.map { 1_000_000 - $0 * 1_000 }.flatMap { end in
+                [
+                    .init(at: end - 8_000, kind: .nodeDown, node: "e", state: .silent),
+                    .init(at: end, kind: .nodeServing, node: "e", state: .running),
+                ]
+            })
+        #expect(gate().isYes == isSafe, "\(gate().lines)")
+    }
+
+    @Test("one restart of a peer, as in a rolling restart, does not hold up the next")
+    mutating func oneRestart() {
+        tell([
+            .init(at: 980_000, kind: .nodeDown, node: "e", state: .down),
+            .init(at: 990_000, kind: .nodeServing, node: "e", state: .running),
+        ])
+        #expect(gate().isYes)
+    }
+}
