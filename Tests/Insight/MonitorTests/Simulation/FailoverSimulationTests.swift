@@ -257,7 +257,7 @@ private struct Referee {
             }
             check(isRight, "the report is wrong: \(match.0)")
         }
-        // The uptimes from before and after a total outage prove it, whatever the console has missed.
+        // After a total outage the uptimes begin again, so the report must mention it even if no node answered meanwhile.
         for outage in history.faults where outage.kind == .totalOutage && console.isMonitoring && console.gap == nil {
             guard history.faults.count == 1, console.start < outage.start - 10 else { continue }
             check(!summary.contains("No node was seen to fail"), "the report has no outage: \(summary)")
