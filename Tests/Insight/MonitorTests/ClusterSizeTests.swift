@@ -139,6 +139,22 @@ func unwatchedQueueWithoutMajority() {
     #expect(!withStream.isSafe && withStream.sentence.contains("rabbitmq-streams stream_status"))
 }
 
+@Test(
+    "a queue that is not watched is not called safe with a stopped member, or with members on nodes that were removed")
+func unwatchedQueueWithMissingMembers() {
+    var log = ClusterLog()
+    log.merge(ClusterTimeline(now: 1, wallClock: 0, nodes: five.map { .init(name: $0, state: .running) }))
+    var orders = QueueInfo.placed("orders", .quorum, on: ["a", "b", "c"])
+    #expect(StillSafe(log, listed: [orders]).sentence.hasSuffix("If one node fails, no replicated queue stops."))
+    orders.online = ["a", "b"]
+    let withStoppedMember = StillSafe(log, listed: [orders])
+    #expect(
+        !withStoppedMember.isSafe && withStoppedMember.sentence.hasPrefix("A member of orders is listed as offline"))
+    let withOneRemoved = StillSafe(log, listed: [.placed("orders", .quorum, on: ["a", "b", "x"])])
+    #expect(withOneRemoved.sentence.hasSuffix("If one more node fails, orders stops."))
+    #expect(StillSafe(log, listed: [.placed("orders", .quorum, on: ["a", "x", "y"])]).inMinority == ["orders"])
+}
+
 @Test("members on Warren's own nodes in a minority do not count, although those nodes run")
 func embeddedSplit() {
     var timeline = ClusterTimeline(

@@ -74,9 +74,9 @@ extension Header {
         let nodes = monitor.cluster.nodes
         if !nodes.isEmpty, monitor.cluster.hasAllNodes {
             let up = monitor.cluster.servingCount
+            let areAllServing = nodes.allSatisfy(\.isServing) && !monitor.cluster.isOutOfContact
             let role: ThemeRole =
-                nodes.contains(where: \.isAway)
-                ? .critical : nodes.allSatisfy(\.isServing) && !monitor.cluster.isOutOfContact ? .text : .warning
+                if nodes.contains(where: \.isAway) { .critical } else if areAllServing { .text } else { .warning }
             pieces.append(Piece(text: "nodes \(up)/\(nodes.count)", role: role))
         }
         if !brevity.contains(.addresses), let more = context == nil ? state.ownAMQPAddress : monitor.endpoint {

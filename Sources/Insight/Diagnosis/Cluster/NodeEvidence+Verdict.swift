@@ -205,7 +205,9 @@ extension NodeEvidence {
 
     /// A node that reaches no majority, and one that only such nodes miss.
     private func outnumbered(_ old: ClusterNode, in cluster: Cluster) -> Verdict? {
-        let own = minorityReports(of: old.name)
+        let finding = minorityReports(of: old.name)
+        let own = finding.filter { $0.observer.isEmpty || $0.observer == old.name }
+        if own.isEmpty, !finding.isEmpty { return besideMinority(old, foundIn: finding) }
         guard let first = own.first, let last = own.last else {
             guard [.down, .stopped, .silent].contains(old.state), pulses[old.name] == nil,
                 let last = reports.last(where: { $0.misses(old.name) }),
@@ -236,6 +238,17 @@ extension NodeEvidence {
         verdict.state = .minority
         verdict.evidence = "cannot reach \(missed.map(\.name).listed), which may or may not be running"
         return verdict
+    }
+
+    /// A node that only another one without a majority finds. It may still reach the nodes that the other one misses.
+    /// Nil if the node is asked too, because its own answer will tell.
+    private func besideMinority(_ old: ClusterNode, foundIn finding: [Report]) -> Verdict? {
+        guard let first = finding.first, let last = finding.last, finding.count > 1 || last.hasWaited,
+            !reports.contains(where: { $0.observer == old.name })
+        else { return nil }
+        return Verdict(
+            state: .unknown, since: first.from, seenAt: last.from,
+            evidence: "answers \(last.observer), which has no majority; add its address to check what it reaches")
     }
 
     /// A node that answers, or that is found.

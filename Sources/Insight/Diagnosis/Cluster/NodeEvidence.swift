@@ -209,10 +209,12 @@ struct NodeEvidence: Sendable {
         if missed.count * 2 > size { return .minority }
         guard reaches.count == size else { return .undecided }
         // One half misses the other. It is believed only while that half gives no sign of life.
-        let isOtherHalfAlive = missed.contains { name in
-            let answers = pulses[name].map { !$0.fails && time - $0.askedAt < Self.pulseAge } == true
-            return answers || reports.contains { $0.finds(name) && found.contains(where: $0.misses) }
+        func answersConsole(_ name: String) -> Bool {
+            guard let pulse = pulses[name], !pulse.fails else { return false }
+            return time - pulse.askedAt < Self.pulseAge
         }
+        let opposing = reports.filter { found.contains(where: $0.misses) }
+        let isOtherHalfAlive = missed.contains { name in answersConsole(name) || opposing.contains { $0.finds(name) } }
         return isOtherHalfAlive ? .minority : .majority
     }
 

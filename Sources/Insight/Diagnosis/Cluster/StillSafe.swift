@@ -16,8 +16,11 @@ package struct StillSafe: Sendable {
     private var alone: [(queue: String, node: String)] = []
     /// Streams with several replicas, of which no answer shows that they have caught up.
     private var streams: [String] = []
+    /// Queues with a member that the last list has as offline, although its node runs.
+    private var withOfflineMember: [String] = []
     private let cluster: Cluster
-    private let hasAllQueues: Bool
+    /// Whether it is known of every queue of the broker where it is stored.
+    private var hasAllQueues: Bool
 
     /// Whether the nodes that serve are a majority.
     package var hasMajority: Bool { up * 2 > total }
@@ -45,15 +48,24 @@ package struct StillSafe: Sendable {
         }
         let watched = Set(log.queues.map(\.id))
         for queue in listed where queue.exclusive != true && !watched.contains(queue.id) {
-            let placed = QueueLeadership(queue)
-            guard placed.members.allSatisfy({ log.cluster[$0] != nil }) else { continue }
-            // A list is some seconds old, so only the states of the nodes may say that a queue has stopped.
-            let possible = placed.members.filter {
-                placed.needsMajority ? log.cluster[$0]?.state == .running : log.cluster[$0]?.isAway == false
-            }
-            let isInMinority = QueueLeadership.isMinority(type: placed.type, online: possible, of: placed.members)
-            add(queue.name, placed.type, members: placed.members, online: possible, isInMinority: isInMinority)
+            add(unwatched: QueueLeadership(queue))
         }
+    }
+
+    /// A list is some seconds old. It can raise a doubt, but only the states of the nodes show that a queue has stopped.
+    private mutating func add(unwatched queue: QueueLeadership) {
+        // Once all nodes are known, a member on any other node is gone.
+        let knowsAllNodes = cluster.hasAllNodes && total > 0
+        guard !queue.members.isEmpty, knowsAllNodes || queue.members.allSatisfy({ cluster[$0] != nil }) else {
+            hasAllQueues = false
+            return
+        }
+        let possible = queue.members.filter {
+            queue.needsMajority ? cluster[$0]?.state == .running : cluster[$0]?.isAway == false
+        }
+        if queue.needsMajority, !possible.allSatisfy(queue.online.contains) { withOfflineMember.append(queue.id.name) }
+        let isInMinority = QueueLeadership.isMinority(type: queue.type, online: possible, of: queue.members)
+        add(queue.id.name, queue.type, members: queue.members, online: possible, isInMinority: isInMinority)
     }
 
     private mutating func add(
@@ -73,7 +85,8 @@ package struct StillSafe: Sendable {
     }
 
     private var hasUnknownNodes: Bool {
-        cluster.isOutOfContact || cluster.nodes.contains { !$0.isServing && !$0.isAway }
+        if cluster.isOutOfContact { return true }
+        return !cluster.nodes.allSatisfy { $0.isServing || $0.isAway }
     }
 
     /// Why counting nodes proves nothing; nil if it does.
@@ -86,6 +99,9 @@ package struct StillSafe: Sendable {
         if !cluster.hasAllNodes { return "Only the nodes of the watched quorum queues are known." }
         if let link = cluster.unconfirmedLinks.first {
             return "It is not known whether \(link[0]) and \(link[1]) reach each other."
+        }
+        if !withOfflineMember.isEmpty {
+            return "A member of \(withOfflineMember.listed) is listed as offline, although its node runs."
         }
         guard cluster.nodes.contains(where: { $0.state != .running }) else { return nil }
         if let streamWarning { return streamWarning }

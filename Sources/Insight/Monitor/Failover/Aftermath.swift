@@ -98,11 +98,12 @@ struct AftermathWatch: Sendable {
         // The clocks of the log and of the monitor drift apart by milliseconds.
         if abs(times[1] - (incident?.upperBound ?? -.infinity)) > 1 { begin(min(times[0], times[1])...times[1]) }
         var aftermath = Aftermath()
-        let clients = missingClients.flatMap {
-            $0.isEmpty ? nil : "\($0.listed) \($0.count == 1 ? "has" : "have") not reconnected."
+        if let missing = missingClients, !missing.isEmpty {
+            let verb = missing.count == 1 ? "has" : "have"
+            aftermath.findings.append("\(missing.listed) \(verb) not reconnected.")
         }
-        aftermath.findings =
-            [clients].compactMap { $0 } + queueFindings + [imbalance(in: log.cluster)].compactMap { $0 }
+        aftermath.findings += queueFindings
+        if let imbalance = imbalance(in: log.cluster) { aftermath.findings.append(imbalance) }
         aftermath.comparedConnections = missingClients == nil ? nil : connectionsBefore
         return aftermath
     }

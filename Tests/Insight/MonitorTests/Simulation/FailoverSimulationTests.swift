@@ -37,6 +37,7 @@ private struct Referee {
     private static let slack = 1.0
 
     private(set) var console: SimulatedConsole
+    private let history: TrueHistory
     private(set) var mistakes: [String] = []
     /// Plants a fault in what the console says.
     private let distort: (inout MonitorState) -> Void
@@ -48,10 +49,10 @@ private struct Referee {
     init(console: SimulatedConsole, distort: @escaping (inout MonitorState) -> Void = { _ in }) {
         self.console = console
         self.distort = distort
+        history = console.history
         state = console.core.state
     }
 
-    private var history: TrueHistory { console.history }
     private func number(_ name: String) -> Int { history.names.firstIndex(of: name) ?? -1 }
 
     var story: String {
@@ -149,8 +150,7 @@ private struct Referee {
                 return isTrue(claim.state, of: node, isHearsay: claim.seenFrom != nil, at: time)
             }
             check(isRight, "\(claim.name) is not \(claim.state): \(claim.evidence)")
-            // In turn, because it is the costliest check.
-            guard claim.isServing, node == looks.count % history.nodes.count else { continue }
+            guard claim.isServing else { continue }
             let stop = StopCheck(of: claim.name, state)
             guard stop.objections.allSatisfy({ $0.answer == .unavailable }) else { continue }
             let homes = history.queues.filter { $0.home == node }.map(\.name)
@@ -163,7 +163,7 @@ private struct Referee {
         guard state.stillSafe.isSafe else { return }
         let serving = cluster.nodes.filter(\.isServing).map { number($0.name) }
         let areLinked = serving.allSatisfy { one in
-            serving.allSatisfy { other in lately(now) { !history.areApart(one, other, at: $0) } }
+            serving.allSatisfy { other in other <= one || lately(now) { !history.areApart(one, other, at: $0) } }
         }
         let haveMajorities = history.queues.filter { $0.home == nil }.allSatisfy { queue in
             lately(now) { time in serving.contains { history.hasMajority($0, of: queue.members, at: time) } }

@@ -160,7 +160,8 @@ package struct FailoverPanel: BackgroundPanel {
         }
         // The picture of a node that is still away keeps changing.
         let isLasting = recording.isPolled && recording.nodes.contains(where: \.isAway)
-        if rest?.change != change || !isAtRest || isLasting && !hasExpired { rest = (change, now) }
+        let keepsChanging = isLasting && !hasExpired
+        if rest?.change != change || !isAtRest || keepsChanging { rest = (change, now) }
         if timeUntilLive(at: now) == .zero { (frozen, hasExpired) = (nil, true) }
         // A log that is built from polls has no confirms that it could lose.
         guard frozen == nil, !recording.isPolled, let incident = dueLoss(recording),

@@ -146,8 +146,9 @@ extension FailoverView {
             return (Figures.rate(known.reduce(0.0) { $0 + Double($1) } / seconds) + "/s", .text)
         }
         let outage = FailoverWords.outage(seen)
-        let withOutcome = seen.outage.gap == nil ? nil : takeover(of: seen.id, timeline).map { "\($0) \(outage)" }
-        return (withOutcome.flatMap { TextWidth.of($0) <= width ? $0 : nil } ?? outage, seen.outageRole)
+        guard let outcome = takeover(of: seen.id, timeline) else { return (outage, seen.outageRole) }
+        let both = outcome + (seen.outage.gap == nil ? ", " : " ") + outage
+        return (TextWidth.of(both) <= width ? both : outage, seen.outageRole)
     }
 
     /// How another node has taken a queue over; nil if none has.

@@ -55,8 +55,9 @@ extension FailoverView {
         let isMeasured = !others.contains { $0.outage == .notMeasured }
         let none = timeline.incident == nil ? Figures.notProvided : isMeasured ? "none" : "not measured"
         let isUnknown = timeline.queues.contains { $0.isPartlyUnobserved || $0.isLeaderUnknown }
+        let downLabel = isBack ? "was down" : "down"
         return [
-            figure(isBack ? "was down" : "down", down, .critical, else: isUnknown ? "unknown" : "none"),
+            figure(downLabel, down, .critical, else: isUnknown ? "unknown" : "none"),
             figure("waited", waited, .warning, else: none),
             figure("no gap", others.filter { $0.outage == .none }, .good, else: none),
         ]
