@@ -11,6 +11,8 @@ package struct ClusterObserver: Sendable {
 
     /// A node that is only slow may not answer for this long.
     private static let maxDelay = 5_000.0
+    /// A node that responds again is found by its peers within this time, or else missed by them.
+    private static let rejoinTime = 4_000.0
     /// An uptime is that of the last statistics, so the start that it gives may be off by up to this much.
     private static let startError = 15_000.0
 
@@ -38,6 +40,8 @@ package struct ClusterObserver: Sendable {
     private var joining: [String: Double] = [:]
     /// When the last answer came; nil before the first, and while nothing is observed.
     private var heardAt: Double?
+    /// Until when the cluster was surely observed. A late answer may consist of parts that came much earlier.
+    private var observedUntil = 0.0
     /// Whether a request has failed since then, and whether its connection was refused.
     private var failure: Heartbeat?
     private var judgedAt = 0.0
@@ -68,13 +72,16 @@ package struct ClusterObserver: Sendable {
     /// Lets time pass. To be called before each answer, and whenever the log is read.
     package mutating func advance(to now: Double, wallClock: Double) {
         log.advance(to: now, wallClock: wallClock)
-        if let heardAt, now - heardAt > Self.maxSilence + 2 * pace { loseSight(since: heardAt) }
+        if let heardAt, now - heardAt > Self.maxSilence + 2 * pace { loseSight() }
         if now - judgedAt >= 1_000 { judge() }
         judgeContact()
     }
 
     /// Notes an answer that says nothing about the nodes.
-    package mutating func hear() {
+    package mutating func hear() { hear(ofTime: log.now) }
+
+    private mutating func hear(ofTime time: Double) {
+        observedUntil = max(observedUntil, time)
         heardAt = log.now
         failure = nil
         judgeContact()
@@ -97,7 +104,11 @@ package struct ClusterObserver: Sendable {
 
     package mutating func record(_ signal: NodeSignal) {
         guard signal.from >= blindAt, signal.isAnswered || heardAt != nil else { return }
-        if signal.isAnswered { hear() } else if case .heartbeat(let answer) = signal.answer { failure = answer }
+        if signal.isAnswered {
+            hear(ofTime: signal.to - signal.from > NodeEvidence.waitTime ? signal.from : log.now)
+        } else if case .heartbeat(let answer) = signal.answer {
+            failure = answer
+        }
         let (names, wasListed, changedAt) = (evidence.names, evidence.listedAt != nil, evidence.changedAt)
         evidence.record(signal, known: cluster)
         if evidence.names != names { updateMembership(isNews: wasListed && evidence.alone.isEmpty, signal) }
@@ -107,8 +118,8 @@ package struct ClusterObserver: Sendable {
         judgeContact()
     }
 
-    private mutating func loseSight(since heardAt: Double) {
-        let since = max(heardAt, log.events.last?.at ?? 0)
+    private mutating func loseSight() {
+        let since = max(observedUntil, log.events.last?.at ?? 0)
         for node in cluster.nodes {
             if node.isServing { servedUntil[node.name] = lastSeen[node.name]?.at }
             change(node, to: unknown(since: since, "is not observed: no node answers"), isQuiet: true)
@@ -211,7 +222,10 @@ package struct ClusterObserver: Sendable {
         {
             return "is unreachable from \(other.name), which may itself be cut off"
         }
-        if [.down, .stopped, .silent].contains(node.state), now - last.notedAt > 4_000,
+        if node.isServing, now - last.notedAt > Self.maxSilence, evidence.isMissed(node.name, after: last.at) {
+            return "is missed by some of the nodes that were asked"
+        }
+        if [.down, .stopped, .silent].contains(node.state), now - last.notedAt > Self.rejoinTime,
             evidence.lastSign(of: node.name) > last.at
         {
             return "responds again, but is not yet known to have rejoined its peers"

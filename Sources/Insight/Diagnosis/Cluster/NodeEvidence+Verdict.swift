@@ -169,8 +169,10 @@ extension NodeEvidence {
     private func missed(_ old: ClusterNode, _ misses: [Report], seenAt: Double) -> Verdict? {
         let name = old.name
         guard let first = misses.first, let last = misses.last else { return nil }
+        // An answer that has waited for another node may show any moment up to its end.
+        let isLate = first.hasWaited && wasAnotherMissed(than: name, before: first)
         var verdict = Verdict(
-            state: .cutOff, since: first.from, seenAt: last.from, notBefore: foundAt[name],
+            state: .cutOff, since: isLate ? first.to : first.from, seenAt: last.from, notBefore: foundAt[name],
             evidence: "answers this console, but not its peers")
         if let own = minorityReports(of: name).last, own.to > first.from, pulses[name]?.fails != true,
             // Its own report takes longer than those of the others. One from before a freeze or after it proves nothing.
@@ -203,10 +205,16 @@ extension NodeEvidence {
         return verdict
     }
 
+    /// Whether, just before a report was asked for, some node was missed while this one was still found.
+    private func wasAnotherMissed(than name: String, before report: Report) -> Bool {
+        reports.contains { $0.from < report.from && $0.to > report.from - Self.waitTime && $0.hasMiss && $0.finds(name) }
+    }
+
     /// A node that reaches no majority, and one that only such nodes miss.
     private func outnumbered(_ old: ClusterNode, in cluster: Cluster) -> Verdict? {
         let finding = minorityReports(of: old.name)
-        let own = finding.filter { $0.observer.isEmpty || $0.observer == old.name }
+        // Behind a load balancer, a report may have come from any node that it finds.
+        let own = finding.filter { $0.observer.isEmpty ? showsOneSide($0) : $0.observer == old.name }
         if own.isEmpty, !finding.isEmpty { return besideMinority(old, foundIn: finding) }
         guard let first = own.first, let last = own.last else {
             guard [.down, .stopped, .silent].contains(old.state), pulses[old.name] == nil,
@@ -240,11 +248,21 @@ extension NodeEvidence {
         return verdict
     }
 
+    /// Whether all the nodes that a report finds are on one side. They are not if another report divides them differently, as
+    /// across a cut link.
+    private func showsOneSide(_ report: Report) -> Bool {
+        let found = report.reaches.keys.filter(report.finds)
+        let missed = report.reaches.keys.filter(report.misses)
+        return !reports.contains {
+            found.contains(where: $0.finds) && found.contains(where: $0.misses) && missed.contains(where: $0.finds)
+        }
+    }
+
     /// A node that only another one without a majority finds. It may still reach the nodes that the other one misses.
-    /// Nil if the node is asked too, because its own answer will tell.
+    /// Nil if that other node is not known, and if this one is asked too, because its own answer will tell.
     private func besideMinority(_ old: ClusterNode, foundIn finding: [Report]) -> Verdict? {
         guard let first = finding.first, let last = finding.last, finding.count > 1 || last.hasWaited,
-            !reports.contains(where: { $0.observer == old.name })
+            !last.observer.isEmpty, !reports.contains(where: { $0.observer == old.name })
         else { return nil }
         return Verdict(
             state: .unknown, since: first.from, seenAt: last.from,
@@ -281,6 +299,9 @@ extension NodeEvidence {
                 provenAt[name].map({ $0 >= seenAt }) != false
                     || reports.contains(where: { $0.finds(name) && $0.from > seenAt && found.from - $0.from > 6_000 })
             else { return nil }
+            // A peer whose members are still starting gives no majority yet.
+            let working = found.reaches.values.count { $0 == .up }
+            if old.state == .minority, working * 2 <= found.reaches.count { return nil }
         }
         return Verdict(
             state: .running, since: since, seenAt: time,
@@ -290,6 +311,11 @@ extension NodeEvidence {
     /// When a node was last found, or answered the console.
     func lastSign(of name: String) -> Double {
         max(foundAt[name] ?? -.infinity, pulses[name]?.answeredAt ?? -.infinity)
+    }
+
+    /// Whether a majority has missed a node after a time, even if not often enough for a verdict.
+    func isMissed(_ name: String, after time: Double) -> Bool {
+        reports.contains { $0.from > time && $0.isOfMajority && $0.misses(name) }
     }
 
     // MARK: Links

@@ -65,6 +65,8 @@ struct NodeEvidence: Sendable {
     static let trafficAge = 10_000.0
     /// A node that has answered a heartbeat within this time is alive. It gets one every second.
     private static let pulseAge = 1_500.0
+    /// After this time without an answer, the console's own network may have been down.
+    private static let maxBreak = 4_000.0
 
     /// The nodes of the last list, or else the members of quorum queues.
     private(set) var names: Set<String> = []
@@ -93,6 +95,8 @@ struct NodeEvidence: Sendable {
     private(set) var changedAt: Double?
     /// When the newest request that had an answer was sent.
     private var heardAt = -Double.infinity
+    /// Since when answers have come without a break.
+    private var heardSince = -Double.infinity
 
     mutating func record(_ signal: NodeSignal, known: Cluster) {
         switch signal.answer {
@@ -114,7 +118,9 @@ struct NodeEvidence: Sendable {
                 record(listed, drained: drained, statistics, signal)
             }
         }
-        if signal.isAnswered { heardAt = max(heardAt, signal.from) }
+        guard signal.isAnswered else { return }
+        if signal.from - heardAt > Self.maxBreak { heardSince = signal.from }
+        heardAt = max(heardAt, signal.from)
     }
 
     /// Whether a list comes from a node that has left its cluster. The others can be forgotten only while they are away.
@@ -155,9 +161,10 @@ struct NodeEvidence: Sendable {
             replyTime: signal.to - signal.from)
         if let old, old.answer == answer {
             // Failures count only from a time at which the console's network is known to have worked.
-            if pulse.fails ? heardAt > old.since : pulse.replyTime < 2_000 { pulse.since = old.since }
+            let wasConnected = heardAt > old.since && heardSince <= signal.from
+            if pulse.fails ? wasConnected : pulse.replyTime < 2_000 { pulse.since = old.since }
             pulse.isConfirmed = pulse.fails && signal.from - pulse.since >= 1_000
-        } else if old != nil || answer != .answers {
+        } else if old != nil || answer != .answers || reports.last?.misses(signal.node) == true {
             changedAt = signal.to
         }
         pulses[signal.node] = pulse

@@ -14,11 +14,19 @@ struct QueueDown: Rule {
         let down = Set(facts.observed.nodes.filter(\.state.isAway).map(\.name))
         // A list that has hung shows queues as down when their node is back already.
         let backAt = facts.observed.nodes.filter { $0.state == .running }.compactMap(\.since).max() ?? -.infinity
+        let states = facts.observed.nodes.map(\.state)
+        // A node that was frozen answers the request that has waited for it, and takes the others for gone.
+        let mayHaveThawed =
+            states.contains { $0 == .silent || $0 == .unknown } && !states.contains { $0 == .minority || $0 == .cutOff }
         return facts.observed.queues.records.values.compactMap { record in
             guard let queue = record.info, !queue.isServing,
                 !down.isEmpty || record.readAt ?? 0 > backAt + facts.lag || facts.isOpen(kind, .queue(queue.id))
             else { return nil }
             let nodes = queue.members ?? queue.node.map { [$0] } ?? []
+            let isExplained = nodes.count(where: down.contains) * 2 >= nodes.count
+            let isFirstAnswer = record.readAt == record.firstSeen
+            let isDoubtful = queue.state == "minority" && !isExplained && !facts.isOpen(kind, .queue(queue.id))
+            if isDoubtful, mayHaveThawed || isFirstAnswer { return nil }
             return Self(state: queue.state ?? "", nodes: nodes)
                 .finding(
                     .critical, .queue(queue.id), with: nodes.filter(down.contains).map { BrokerObject(.node, $0) },

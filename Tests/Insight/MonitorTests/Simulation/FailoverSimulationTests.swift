@@ -179,7 +179,8 @@ private struct Referee {
     private mutating func checkDiagnosis(_ shown: MonitorState, at now: Double) {
         // A problem ends some seconds after its cause.
         let wasLately = { [self] (isTrue: (Double) -> Bool) in lately(now, isTrue) || lately(now - 25, isTrue) }
-        for problem in shown.problems.open {
+        // The screen marks a stale problem as no longer known.
+        for problem in shown.problems.open where problem.freshness != .stale {
             let node = number(problem.subject.name)
             let isRight =
                 switch problem.kind {

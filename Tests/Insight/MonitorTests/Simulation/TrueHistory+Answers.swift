@@ -76,9 +76,8 @@ extension TrueHistory {
         }
         let isSilent = nodes.contains { reach($0, from: observer, at: time) == .silent }
         let (end, shows) = wait(release.hasMnesia ? 5 : 10, at: observer, from: time)
-        return Reply(
-            at: isSilent ? min(end, time + (release.hasMnesia ? 5 : 10)) : end,
-            result: .success(listedNodes(at: observer, shows)))
+        let answeredAt = isSilent ? min(end, time + (release.hasMnesia ? 5 : 10)) : end
+        return Reply(at: answeredAt, result: .success(listedNodes(at: observer, shows <= answeredAt ? shows : time)))
     }
 
     /// A list with statistics waits for as long as a node is silent, and then shows what was when it was asked for.
