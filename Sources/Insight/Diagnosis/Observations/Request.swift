@@ -64,7 +64,8 @@ package enum Request: Hashable, Sendable, Codable {
     private static let decisiveLooks = 6
     /// Of the clients that have been judged already, at most this many are asked about again at a time.
     private static let maxFollowedClients = 50
-    /// Of very many queues, one with a problem is read again after this time, and any other after the patience.
+    /// Of very many queues, one with a problem and changing counts is read again after this time, and any other after
+    /// the patience.
     private static let rereadPause: Seconds = 15
     /// Consumers that have acknowledged a message within this time are working.
     private static let workingTime: Seconds = 20
@@ -133,10 +134,12 @@ package enum Request: Hashable, Sendable, Codable {
         guard latest.total > 0 || lost > 0 || isTroubled || hasStopped else { return nil }
         if let askedAt = record.askedAt {
             // Without samples of the broker, only frequent readings make a history.
-            let isReadOften = isTroubled || facts.observed.broker?.isRabbitMQ != true
-            let pause = isReadOften ? facts.scaled(rereadPause) : facts.patience
-            let isNew = screening.changedAt > askedAt || record.mayChangeUnseen || isTroubled || hasStopped
-            guard isNew, facts.now - askedAt >= pause else { return nil }
+            let needsOwnSamples = facts.observed.broker?.isRabbitMQ != true
+            let mayHaveChanged = screening.changedAt > askedAt || record.mayChangeUnseen
+            // The counts show at once when a queue that stands still moves again.
+            let isMoving = isTroubled && (mayHaveChanged || record.isListedAsDown)
+            let pause = isMoving || needsOwnSamples ? facts.scaled(rereadPause) : facts.patience
+            guard mayHaveChanged || isTroubled || hasStopped, facts.now - askedAt >= pause else { return nil }
         }
         // Its messages leave by themselves.
         if let queue = facts.queue(id), queue.role == .delay, queue.rules.messageTTL != nil,
