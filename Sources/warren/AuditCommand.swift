@@ -9,37 +9,38 @@ import WarrenManagementModel
 import WarrenRemote
 
 /// `warren audit`: the paths on which a broker can lose messages.
-struct AuditCommand: AsyncParsableCommand {
+struct AuditCommand: AsyncParsableCommand, Subcommand {
     enum Format: String, ExpressibleByArgument, CaseIterable {
         case text, json, sarif, markdown
-    }
-
-    enum Level: String, ExpressibleByArgument, CaseIterable {
-        case note, warning, critical, never
     }
 
     static let configuration = CommandConfiguration(
         commandName: "audit", abstract: "List the ways in which a broker can lose messages.",
         discussion: """
-            This command is read-only. Without an address, --context or --file, it audits the broker at \
-            \(EndpointOptions.localBroker). The console's \
+            This command is read-only. \(EndpointOptions.defaultAddressHelp) The console's \
             :audit and :upgrade panels show the same findings and have keys to fix them.
 
             Exit codes: 0 no findings at the --fail-on level, 1 such findings or an incomplete audit, \
             69 unreachable, 77 not permitted.
             """)
+    static let helpPage = HelpPage(
+        examples: [
+            "warren audit localhost": "where the broker on this machine can lose messages",
+            "warren audit localhost --upgrade-to 4.3": "what to fix before an upgrade",
+        ], unusedOptions: [HelpPage.amqp, HelpPage.metrics])
 
     @Argument(help: EndpointOptions.addressHelp) var addresses: [String] = []
     @OptionGroup var remote: EndpointOptions
 
-    @Option(help: ArgumentHelp("Audit a definitions file instead of a broker.", valueName: "file"), completion: .file())
+    @Option(
+        help: ArgumentHelp("Audit a definitions file instead of a broker; - is standard input.", valueName: "file"),
+        completion: .file())
     var file: String?
 
     @Option(help: "Format of the report.")
     var format = Format.text
 
-    @Option(help: ArgumentHelp("Exit with 1 on findings of this level or higher.", valueName: "level"))
-    var failOn = Level.warning
+    @Option(help: FailOn.help) var failOn = FailOn.warning
 
     @Option(
         help: ArgumentHelp(
@@ -68,6 +69,12 @@ struct AuditCommand: AsyncParsableCommand {
             if vhost != nil || ignore != nil {
                 throw ValidationError("an upgrade affects the whole broker; leave out --vhost and --ignore")
             }
+        }
+        if file == StandardStream.name, ignore == StandardStream.name {
+            throw ValidationError("--file and --ignore cannot both read standard input")
+        }
+        if addresses.contains(StandardStream.name) {
+            throw ValidationError("to audit definitions from standard input, use --file -")
         }
         if file != nil, remote.namesBroker || !addresses.isEmpty {
             throw ValidationError("specify a broker or --file, not both")
@@ -107,7 +114,7 @@ struct AuditCommand: AsyncParsableCommand {
                 throw Failure("--upgrade-to: \(error.reason)", .usage)
             }
         } else {
-            checklist = try await remote.orLocalBroker(adding: addresses).withEndpoint { endpoint, _ in
+            checklist = try await remote.adding(addresses, for: .reading).withEndpoint { endpoint, _ in
                 try await make(UpgradeSnapshot.read(endpoint)).withSideEffects(at: endpoint)
             }
         }
@@ -118,15 +125,16 @@ struct AuditCommand: AsyncParsableCommand {
     }
 
     private func exit(worst: Severity?, isComplete: Bool) throws {
-        guard let level = Severity(rawValue: failOn.rawValue) else { return }
+        guard let level = failOn.findingSeverity else { return }
         if !isComplete || worst.map({ $0 >= level }) == true { throw ExitCode(ExitStatus.no.rawValue) }
     }
 
     private func survey() async throws -> BrokerSnapshot {
         if let file {
+            let path = try StandardStream.path(toRead: file)
             let survey: BrokerSnapshot
             do throws(EndpointError) {
-                survey = BrokerSnapshot(try DefinitionsSource.read(file: file).definitions, file: file, vhost: vhost)
+                survey = BrokerSnapshot(try DefinitionsSource.read(file: path).definitions, file: path, vhost: vhost)
             } catch {
                 guard case .notBegun(_, let reason) = error else { throw error.failure }
                 throw Failure("--file: \(reason)", .usage)
@@ -134,7 +142,7 @@ struct AuditCommand: AsyncParsableCommand {
             guard survey.isEmpty else { return survey }
             throw Failure("--file: \(file) has no queue or exchange\(vhost.map { " in vhost '\($0)'" } ?? "")", .usage)
         }
-        return try await remote.orLocalBroker(adding: addresses).withEndpoint { endpoint, target in
+        return try await remote.adding(addresses, for: .reading).withEndpoint { endpoint, target in
             do throws(EndpointError) {
                 return try await BrokerSnapshot.read(endpoint, vhost: target.vhost)
             } catch {
@@ -145,7 +153,7 @@ struct AuditCommand: AsyncParsableCommand {
     }
 
     private func ignoreList() throws -> IgnoreList {
-        guard let ignore else { return IgnoreList() }
+        guard let ignore = try ignore.map(StandardStream.path(toRead:)) else { return IgnoreList() }
         guard FileManager.default.fileExists(atPath: ignore) else {
             throw Failure("--ignore \(ignore): there is no such file", .usage)
         }

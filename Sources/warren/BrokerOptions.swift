@@ -98,6 +98,7 @@ struct BrokerOptions: ParsableArguments {
     }
 
     func validate() throws {
+        if data == StandardStream.name { throw ValidationError("--data takes a directory, not standard output") }
         if ephemeral, data != nil { throw ValidationError("--data and --ephemeral cannot be used together") }
         if let nodes, !(1...ClusterOptions.maxNodes).contains(nodes) {
             throw ValidationError("--nodes \(nodes): use 1 to \(ClusterOptions.maxNodes)")

@@ -11,31 +11,31 @@ import WarrenRemote
 import WarrenReports
 
 /// `warren check`: the console's diagnosis, for cron, CI and scripts.
-struct CheckCommand: AsyncParsableCommand {
+struct CheckCommand: AsyncParsableCommand, Subcommand {
     enum Format: String, ExpressibleByArgument, CaseIterable {
-        case text, json
-    }
-
-    enum Level: String, ExpressibleByArgument, CaseIterable {
-        case warning, critical
+        case text, json, nagios, prometheus
     }
 
     static let configuration = CommandConfiguration(
         commandName: "check", abstract: "Print what is wrong on a broker now, and why.",
         discussion: """
             This command is read-only. It prints what the console shows under "Needs attention". \
-            Without an address or --context, it \
-            checks the broker at \(EndpointOptions.localBroker). Problems that you have muted in the console are listed as \
+            \(EndpointOptions.defaultAddressHelp) Problems that you have muted in the console are listed as \
             muted, and do not count.
 
             Exit codes: 1 if a problem reaches the --fail-on level; otherwise 69 or 77 if the queues, the nodes \
             or their \
             alarms could not be read (unreachable, not permitted), and 69 if --timeout has run out; \
-            otherwise 0.
+            otherwise 0. With --format nagios they are 0 OK, 1 WARNING, 2 CRITICAL and 3 UNKNOWN.
 
             With --safe-to-stop or --caught-up, it answers that question instead, for all virtual hosts, and exits with 0 only \
             for yes. A no, a wait and an unknown are 1.
             """)
+    static let helpPage = HelpPage(
+        examples: [
+            "warren check localhost": "what is wrong with the broker on this machine",
+            "warren check --context production --format nagios": "the same for a monitoring system",
+        ], unusedOptions: [HelpPage.amqp])
 
     private static let seconds = 0...3_600
 
@@ -47,8 +47,7 @@ struct CheckCommand: AsyncParsableCommand {
     @Option(help: ArgumentHelp("How much longer to wait for a slow broker.", valueName: "seconds"))
     var timeout = 60
 
-    @Option(help: ArgumentHelp("Exit with 1 on problems of this level or higher.", valueName: "level"))
-    var failOn = Level.warning
+    @Option(help: FailOn.help) var failOn = FailOn.warning
 
     @OptionGroup(title: "Restarting a node") var gate: GateOptions
 
@@ -65,29 +64,63 @@ struct CheckCommand: AsyncParsableCommand {
         where !Self.seconds.contains(value) {
             throw ValidationError("\(option): use 0 to \(Self.seconds.upperBound) seconds")
         }
+        if gate.question != nil, ![.text, .json].contains(format) {
+            throw ValidationError("--safe-to-stop and --caught-up print only text or json")
+        }
     }
 
     func run() async throws {
         if let (question, node) = gate.question { return try await answer(question, about: node) }
         var endpoint: String?
+        // The label must not depend on whether the broker could be reached.
+        let broker = remote.context ?? (remote.addresses + addresses).min().map(Self.withoutLogin) ?? "localhost"
         let check: Check
         do {
-            check = try await remote.orLocalBroker(adding: addresses).withTarget { target in
+            check = try await remote.adding(addresses, for: .reading).withTarget { target in
                 endpoint = target.endpoints.first?.address
                 return try await observe(target)
             }
         } catch {
             if format == .json { print(try Check.document(endpoint: endpoint, error: "\(error)").printableJSON()) }
+            if format == .prometheus { printLines(PrometheusReport(failureOf: broker).lines) }
             throw error
         }
-        print(format == .text ? check.lines.map(\.visible).joined(separator: "\n") : try check.document.printableJSON())
-        let alarms = check.verdict.alarms.filter { $0.problem.kind != .brokerUnreachable }
-        if alarms.contains(where: { failOn == .warning || $0.severity == .critical }) {
+        switch format {
+        case .text: printLines(check.lines)
+        case .json: print(try check.document.printableJSON())
+        case .prometheus: printLines(PrometheusReport(check, broker: broker).lines)
+        case .nagios:
+            let report = NagiosReport(check, failingFrom: failOn.problemSeverity)
+            printLines(report.lines)
+            if report.state == .ok { return }
+            throw ExitCode(report.state.rawValue)
+        }
+        if !check.problems(from: failOn.problemSeverity).isEmpty {
             if let delay = check.delay { throw Failure(delay, .no) }
             throw ExitCode(ExitStatus.no.rawValue)
         }
         if let error = check.failure { throw error.failure }
         if let delay = check.delay { throw Failure(delay, .unavailable) }
+    }
+
+    private func printLines(_ lines: [String]) { print(lines.map(\.visible).joined(separator: "\n")) }
+
+    private static func withoutLogin(_ address: String) -> String {
+        address.replacing(/(^|\/\/)(?!.*\/\/).*@/) { $0.1 }
+    }
+
+    /// What ends a check in Nagios's format after an error; nil for any other command line. It goes by the words, because
+    /// they may be what is wrong, and Nagios would take the usual exit code 2 for a critical broker.
+    static func nagiosReport(of error: any Error, arguments: [String]) -> NagiosReport? {
+        let words = arguments.flatMap { $0.split(separator: "=", maxSplits: 1) }
+        let asksForNagios = zip(words, words.dropFirst()).contains { $0 == "--format" && $1 == Format.nagios.rawValue }
+        guard asksForNagios, words.contains("check"), !(error is ExitCode), !exitCode(for: error).isSuccess else {
+            return nil
+        }
+        guard let failure = error as? Failure else {
+            return NagiosReport(error: message(for: error), isBrokerDown: false)
+        }
+        return NagiosReport(error: failure.description, isBrokerDown: failure.status == .unavailable)
     }
 
     private func answer(_ question: NodeGate.Question, about node: String) async throws {
@@ -96,7 +129,7 @@ struct CheckCommand: AsyncParsableCommand {
             timeout: .seconds(timeout))
         let result: NodeGate
         do {
-            result = try await remote.orLocalBroker(adding: addresses).withTarget { target in
+            result = try await remote.adding(addresses, for: .reading).withTarget { target in
                 let progress = ProgressLine()
                 defer { progress.end() }
                 do {
@@ -134,7 +167,7 @@ struct CheckCommand: AsyncParsableCommand {
                 progress: { if progress.redraws { progress.show($0) } },
                 muting: { Muting(mutes, lossyQueues: target.context?.lossyQueues ?? [], $0) })
         } catch EndpointError.notFound(let what) {
-            throw Failure("--vhost: there is no \(what)", .usage)
+            throw Failure("--vhost: \(EndpointError.notFound(what).message)", .usage)
         }
     }
 

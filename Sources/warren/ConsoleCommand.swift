@@ -11,7 +11,7 @@ import WarrenRemote
 import WarrenTerminal
 
 /// `warren` without a subcommand: the console, on a remote broker or on the one in this process.
-struct ConsoleCommand: AsyncParsableCommand, ConsoleHost {
+struct ConsoleCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
     static let configuration = CommandConfiguration(
         commandName: "console", abstract: "Open the console.",
         discussion: """
@@ -24,6 +24,7 @@ struct ConsoleCommand: AsyncParsableCommand, ConsoleHost {
 
             Exit codes: 0 done, 1 negative result, 2 usage, 69 endpoint unreachable, 77 not permitted.
             """, shouldDisplay: false)
+    static let helpPage = HelpPage(examples: ["warren console localhost": "the same as: warren localhost"])
 
     @Argument(help: EndpointOptions.addressHelp) var addresses: [String] = []
     @OptionGroup(title: "A remote broker") var remote: EndpointOptions

@@ -69,14 +69,10 @@ struct ConsoleSession {
         return try outcome.get()
     }
 
-    func snapshot(
-        at size: Size, panel: PanelID, watching: Duration = .zero, diagnoses: Bool = true,
-        timeout: Duration = Snapshot.defaultTimeout
-    ) async throws -> Snapshot {
+    func snapshot(at size: Size, panel: PanelID, diagnoses: Bool = true) async throws -> Snapshot {
         do {
             return try await Snapshot.capture(
-                from: broker.endpoints, settings: broker.settings, size: size, panel: panel, watching: watching,
-                diagnoses: diagnoses, timeout: timeout)
+                from: broker.endpoints, settings: broker.settings, size: size, panel: panel, diagnoses: diagnoses)
         } catch {
             guard case .notFound = error, broker.settings.queues.vhost != nil else { throw error.failure }
             throw Failure("--vhost: \(error.message)", .usage)

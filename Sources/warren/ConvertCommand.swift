@@ -11,16 +11,20 @@ import WarrenRemote
 
 extension MessagesCommand {
     /// `warren messages convert`.
-    struct Convert: AsyncParsableCommand {
+    struct Convert: AsyncParsableCommand, Subcommand {
         static let configuration = CommandConfiguration(
             abstract: "Convert classic queues to quorum queues, with their bindings, settings and messages.",
+            usage: "warren messages convert [<options>] <address> <queue> ...",
             discussion: """
                 Stop the publishers and consumers of the queues first. If the command is interrupted, run it again: it finishes \
                 the conversion or rolls it back. Exits with 1 if a queue was not converted.
                 """)
+        static let helpPage = HelpPage(
+            examples: ["warren messages convert localhost orders --dry-run": "print the plan"],
+            unusedOptions: [HelpPage.metrics])
 
         @Argument(help: ArgumentHelp("The broker's address, then the queues.", valueName: "address-queue")) var words:
-            [String]
+            [String] = []
         @Flag(help: "Print the plan and change nothing.") var dryRun = false
         @Flag(
             help: "Convert even if messages cannot keep their exchange or key, so that retries through these are lost.")
@@ -28,15 +32,15 @@ extension MessagesCommand {
         @OptionGroup var options: Consent
 
         func run() async throws {
-            let address = options.remote.namesBroker ? [] : Array(words.prefix(1))
-            let names = words.dropFirst(address.count)
-            guard !names.isEmpty else { throw Failure("give the arguments as ADDRESS QUEUE…", .usage) }
-            try await options.remote.adding(address).withEndpoint { endpoint, target in
+            let operands = try Operands(words, ["QUEUE"], more: words.count, at: options.remote, for: .changing)
+            try await operands.remote.withEndpoint { endpoint, target in
                 if !dryRun { try target.checkAllowed(unlock: options.unlock) }
-                let ids = names.map { QueueID(vhost: target.vhost ?? "/", name: $0) }
+                let ids = operands.values.map { QueueID(vhost: target.vhost ?? "/", name: $0) }
                 let plans = try await show(ids, at: endpoint)
                 if dryRun { return }
-                if plans.contains(where: { $0.stage != .done }) { try ask() }
+                if !options.yes, plans.contains(where: { $0.stage != .done }) {
+                    try await Confirmation.ask(orFailWith: "nothing was changed")
+                }
                 var readdressed: Set<QueueID> = []
                 for plan in plans where try allowReaddressing || confirmsReaddressing(plan) {
                     readdressed.insert(plan.names.queue)
@@ -84,15 +88,6 @@ extension MessagesCommand {
                     "\((ids.count - plans.count).counting("queue")) cannot be converted; nothing was changed", .no)
             }
             return plans
-        }
-
-        private func ask() throws {
-            if options.yes { return }
-            guard LoginPrompt.isAvailable else {
-                throw Failure("nothing was done; add --yes to proceed without confirmation", .no)
-            }
-            Main.standardError("Continue? [y/N] ", terminator: "")
-            guard ["y", "yes"].contains(readLine()?.lowercased()) else { throw Failure("nothing was changed", .no) }
         }
 
         /// A separate question, which `--yes` does not answer. Returns false if the plan needs none.

@@ -7,52 +7,73 @@ import WarrenManagementClient
 import WarrenManagementModel
 
 /// `warren definitions`: exports, compares and imports definitions, for scripts.
-struct DefinitionsCommand: ParsableCommand {
+struct DefinitionsCommand: Subcommand {
     static let configuration = CommandConfiguration(
         commandName: "definitions", abstract: "Export, compare or import a broker's definitions.",
         subcommands: [Export.self, Diff.self, Import.self])
+    static let helpPage = HelpPage(examples: [
+        "warren definitions export localhost definitions.json": "save the queues, exchanges, users and policies"
+    ])
 
-    struct Export: AsyncParsableCommand {
+    struct Export: AsyncParsableCommand, Subcommand {
         static let configuration = CommandConfiguration(
-            abstract: "Write the definitions to a new file that only you can read.")
+            abstract: "Write the definitions to a new file that only you can read.",
+            usage: "warren definitions export [<options>] [<address> ...] <file>",
+            discussion: EndpointOptions.defaultAddressHelp)
+        static let helpPage = HelpPage(
+            examples: [
+                "warren definitions export localhost definitions.json": "save the queues, exchanges, users and policies"
+            ], unusedOptions: [HelpPage.amqp, HelpPage.metrics])
 
         @OptionGroup var remote: EndpointOptions
         @Argument(
             help: ArgumentHelp(
-                "The broker's addresses, then the file. An existing file is not overwritten.",
+                "The broker's addresses, then a new file; - is standard output.",
                 valueName: "address-or-file"), completion: .file())
-        var words: [String]
+        var words: [String] = []
 
         func run() async throws {
-            let file = words.last ?? ""
-            let source = try await remote.adding(words.dropLast()).withEndpoint { endpoint, _ in
-                try await DefinitionsSource.read(endpoint, vhost: remote.vhost)
+            let operands = try Operands(words, ["FILE"], at: remote, for: .reading)
+            let file = operands.values[0]
+            let (source, address) = try await operands.remote.withEndpoint { endpoint, _ in
+                (try await DefinitionsSource.read(endpoint, vhost: remote.vhost), endpoint.address)
             }
-            do throws(EndpointError) { try source.write(file: file) } catch { throw Failure(error.message, .ioError) }
-            print("\(file): \(source.contents)")
+            guard file != StandardStream.name else { return print(try source.json()) }
+            do throws(EndpointError) { try source.write(file: file) } catch { throw error.failure }
+            print("\(file): \(source.contents) from \(address)")
         }
     }
 
-    struct Diff: AsyncParsableCommand {
+    struct Diff: AsyncParsableCommand, Subcommand {
         static let configuration = CommandConfiguration(
-            abstract: "List how a file or another broker differs from the broker. Exit code 1 if it differs.")
+            abstract: "List how a file or another broker differs from the broker. Exit code 1 if it differs.",
+            usage: "warren definitions diff [<options>] [<address> ...] <file>",
+            discussion: EndpointOptions.defaultAddressHelp)
+        static let helpPage = HelpPage(
+            examples: ["warren definitions diff localhost definitions.json": "how the file differs from the broker"],
+            unusedOptions: [HelpPage.amqp, HelpPage.metrics])
 
         @OptionGroup var remote: EndpointOptions
         @OptionGroup var source: SourceOptions
 
         func run() async throws {
-            let comparison = try await remote.adding(source.addresses).withEndpoint { endpoint, _ in
-                try await source.request(vhost: remote.vhost).compare(with: endpoint)
+            let (remote, file) = try source.brokerAndFile(remote, for: .reading)
+            let comparison = try await remote.withEndpoint { endpoint, _ in
+                try await source.request(file: file, vhost: remote.vhost).compare(with: endpoint)
             }
             print(comparison.lines.map(\.visible).joined(separator: "\n"))
             if !comparison.isEqual { throw Failure("the definitions differ", .no) }
         }
     }
 
-    struct Import: AsyncParsableCommand {
+    struct Import: AsyncParsableCommand, Subcommand {
         static let configuration = CommandConfiguration(
             abstract: "List the differences, and import them with --yes. No definition is deleted.",
+            usage: "warren definitions import [<options>] <address> ... <file>",
             discussion: "Exits with 1 if any definition from the source is still missing afterwards.")
+        static let helpPage = HelpPage(
+            examples: ["warren definitions import localhost definitions.json --yes": "add what the broker lacks"],
+            unusedOptions: [HelpPage.amqp, HelpPage.metrics])
 
         @OptionGroup var remote: EndpointOptions
         @OptionGroup var source: SourceOptions
@@ -60,9 +81,10 @@ struct DefinitionsCommand: ParsableCommand {
         @Option(help: EndpointOptions.unlockHelp) var unlock: [String] = []
 
         func run() async throws {
-            try await remote.adding(source.addresses).withEndpoint { endpoint, target in
+            let (remote, file) = try source.brokerAndFile(remote, for: .changing)
+            try await remote.withEndpoint { endpoint, target in
                 if yes { try target.checkAllowed(unlock: unlock) }
-                let request = try await source.request(vhost: remote.vhost)
+                let request = try await source.request(file: file, vhost: remote.vhost)
                 var comparison = try await request.compare(with: endpoint)
                 Main.standardOutput(comparison.lines.map(\.visible).joined(separator: "\n"))
                 if let warning = comparison.loginWarning { Main.warn(warning) }
@@ -98,7 +120,7 @@ struct DefinitionsCommand: ParsableCommand {
     struct SourceOptions: ParsableArguments {
         @Argument(
             help: ArgumentHelp(
-                "The broker's addresses, then a definitions file unless --from is given.",
+                "The broker's addresses, then a definitions file unless --from is given; - is standard input.",
                 valueName: "address-or-file"), completion: .file())
         var words: [String] = []
 
@@ -116,16 +138,20 @@ struct DefinitionsCommand: ParsableCommand {
                 "Leave out ha-mode and the other mirroring keys of policies. Their other keys may then apply to quorum queues too."
         ) var stripMirroring = false
 
-        var addresses: [String] { from == nil ? words.dropLast() : words }
+        /// The broker that the arguments name, and the path of the file, which is empty with `--from`.
+        func brokerAndFile(_ remote: EndpointOptions, for use: EndpointOptions.Use) throws -> (EndpointOptions, String)
+        {
+            let operands = try Operands(words, from == nil ? ["FILE"] : [], at: remote, for: use)
+            return (operands.remote, try StandardStream.path(toRead: operands.values.first ?? ""))
+        }
 
         func validate() throws {
-            if from == nil, words.isEmpty { throw ValidationError("specify a file, or another broker with --from") }
             if from?.contains("@") == true {
                 throw ValidationError("--from does not accept a login; set WARREN_FROM_USER and WARREN_FROM_PASSWORD")
             }
         }
 
-        func request(vhost: String?) async throws(EndpointError) -> DefinitionsComparison.Request {
+        func request(file: String, vhost: String?) async throws(EndpointError) -> DefinitionsComparison.Request {
             let environment = ProcessInfo.processInfo.environment
             let other = from.map {
                 OtherBroker(
@@ -133,7 +159,7 @@ struct DefinitionsCommand: ParsableCommand {
             }
             let source =
                 if let other { try await other.definitions() } else {
-                    try DefinitionsSource.read(file: words.last ?? "")
+                    try DefinitionsSource.read(file: file)
                 }
             return DefinitionsComparison.Request(
                 source: stripMirroring ? source.withoutMirroring : source, vhost: vhost, takesPasswords: passwords)

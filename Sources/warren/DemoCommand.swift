@@ -1,6 +1,9 @@
 import ArgumentParser
+import Foundation
 import WarrenAMQPClient
 import WarrenAMQPServer
+import WarrenBasics
+import WarrenChanges
 import WarrenConsoleApp
 import WarrenDrills
 import WarrenEngine
@@ -11,14 +14,18 @@ import WarrenMonitor
 import WarrenTerminal
 
 /// `warren demo`: the console on a throw-away broker with traffic.
-struct DemoCommand: AsyncParsableCommand, ConsoleHost {
+struct DemoCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
     static let configuration = CommandConfiguration(
         commandName: "demo",
         abstract: "Open the console on a throw-away cluster with traffic.",
         discussion: """
             The cluster has three nodes unless you set --nodes. You can crash them, pause them and cut them off. \
-            Without a terminal the demo runs for a few seconds, prints its overview and exits.
+            Without a terminal, the demo shows its diagnosis, declares and purges a queue, and crashes and restarts a \
+            node. It then exits with 1 if a confirmed message was lost.
             """)
+    static let helpPage = HelpPage(
+        examples: ["warren demo": "a small shop on three nodes, with a tour"],
+        unusedOptions: ["--faults", "--ephemeral"])
 
     @OptionGroup(title: "The broker") var broker: BrokerOptions
     @OptionGroup(title: "The broker") var login: LoginOptions
@@ -26,7 +33,7 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost {
 
     func run() async throws {
         var settings = try display.settings(label: broker.data == nil ? "demo, ephemeral" : "demo")
-        settings.hasTour = true
+        settings.hasTour = Screen.isAvailable
         // The shop's consumers take milliseconds, and its problems should show within the first seconds.
         settings.diagnosis.patience = display.patience ?? 3
         settings.isEmbedded = true
@@ -51,7 +58,6 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost {
         running.countClients { workload.counts }
         var endpoint = running.endpoint
         endpoint.onPurge = { vhost, queue in if vhost == "/" { workload.purged(queue) } }
-        let traffic = Task { await workload.run() }
         (settings.amqpAddress, settings.copiesOwner) = (running.amqpDescription, broker.identity)
         var embedded = ConsoleBroker(
             endpoints: [endpoint], settings: settings, interval: display.interval ?? .seconds(1),
@@ -59,36 +65,47 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost {
         (embedded.onTimeline, embedded.onPurgeWithCopy) = (workload.timeline, endpoint.onPurge)
         embedded.onConversion = workload.converting
         embedded.onFrame = workload.frameDrawn
-        let session = ConsoleSession(broker: embedded, display: display)
         let end = await Result {
-            if Screen.isAvailable { try await session.run() } else { try await Self.printOverview(session, workload) }
+            guard Screen.isAvailable else { return try await tellStory(on: embedded, workload) }
+            let traffic = Task { await workload.run() }
+            let end = await Result(ConsoleSession(broker: embedded, display: display).run)
+            traffic.cancel()
+            await traffic.value
+            try end.get()
         }
-        traffic.cancel()
-        await traffic.value
         try await running.stop()
         try end.get()
     }
 
-    /// How long the demo watches its traffic without a terminal.
-    private static let watching = Duration.seconds(6)
-    /// How long the first message, and then the first figures, may take on a busy machine.
-    private static let maxStart = Duration.seconds(120)
+    /// How long the last confirmed messages may take to arrive on a busy machine.
+    private static let maxDelivery = Duration.seconds(120)
 
-    /// Waits for the traffic to begin, watches it and prints the overview. A signal ends the wait, so that the caller can
-    /// remove the cluster's directory.
-    private static func printOverview(_ session: ConsoleSession, _ workload: DemoWorkload) async throws {
-        let text = try await StopSignals.run(cleaningUpWithin: .seconds(10), else: "the demo's directory is kept") {
-            let deadline = ContinuousClock.now + maxStart
-            while workload.counts.confirmed == 0 {
-                guard ContinuousClock.now < deadline else {
-                    throw Failure("the demo's broker did not confirm any message within \(maxStart)", .unavailable)
-                }
-                try await Task.sleep(for: .milliseconds(50))
-            }
-            return try await session.snapshot(
-                at: Size(columns: 100, rows: 30), panel: .overview, watching: watching, timeout: maxStart
-            ).text
+    /// Tells the story, and counts the messages once all have had time to arrive. A signal ends it, so that the caller can remove
+    /// the cluster's directory.
+    private func tellStory(on broker: ConsoleBroker, _ workload: DemoWorkload) async throws {
+        if display.record != nil {
+            throw Failure("--record requires a terminal; without one, use 'warren record'", .usage)
         }
-        print(text)
+        // The story's changes are not the user's, so they stay out of the user's action log.
+        let directory = try TemporaryDirectory()
+        defer { directory.remove() }
+        let log = ActionLog(file: directory.url.appending(path: "actions.jsonl"))
+        try await StopSignals.run(cleaningUpWithin: .seconds(10), else: "the demo's directory is kept") {
+            let (story, end) = AsyncStream.makeStream(of: Never.self)
+            // An error in the story cancels the traffic.
+            async let traffic: Void = workload.run(until: { for await _ in story {} }, draining: Self.maxDelivery)
+            do {
+                try await DemoStory.tell(on: broker, actionLog: log, say: Main.standardOutput)
+            } catch let failure as DemoStory.Failure {
+                throw Failure(failure.description, .unavailable)
+            }
+            end.finish()
+            await traffic
+        }
+        let counts = workload.counts
+        Main.standardOutput(
+            "Messages: \(counts.confirmed.grouped) confirmed, \(counts.lost.grouped) lost, \(counts.duplicated.grouped) duplicated"
+        )
+        guard counts.lost == 0 else { throw Failure("confirmed messages were lost", .no) }
     }
 }

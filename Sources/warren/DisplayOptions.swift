@@ -29,6 +29,9 @@ struct DisplayOptions: ParsableArguments {
     var patience: Double?
 
     func validate() throws {
+        if record == StandardStream.name {
+            throw ValidationError("--record cannot use standard output, which is the screen; use 'warren record -'")
+        }
         if let patience, !Context.patiences.contains(patience) {
             throw ValidationError("--patience: use 2 to 300 seconds")
         }

@@ -14,20 +14,24 @@ import WarrenReports
 import WarrenTerminal
 
 /// `warren drill`: experiments that prove or refute what is said about a broker's reliability.
-struct DrillCommand: ParsableCommand {
+struct DrillCommand: Subcommand {
     static let configuration = CommandConfiguration(
         commandName: "drill", abstract: "Test on a live broker whether messages survive.",
         subcommands: [List.self, Run.self])
+    static let helpPage = HelpPage(examples: [
+        "warren drill run confirms": "cut the power of a throw-away cluster, and count what survives"
+    ])
 
-    struct List: ParsableCommand {
+    struct List: Subcommand {
         static let configuration = CommandConfiguration(abstract: "List the drills and the claims they test.")
+        static let helpPage = HelpPage(examples: ["warren drill list": "the name and the claim of each drill"])
 
         func run() {
             for drill in Drill.allCases { print("\(TextWidth.padRight(drill.rawValue, 12))  \(drill.claim)") }
         }
     }
 
-    struct Run: AsyncParsableCommand {
+    struct Run: AsyncParsableCommand, Subcommand {
         enum Format: String, ExpressibleByArgument, CaseIterable {
             case text, json
         }
@@ -43,6 +47,10 @@ struct DrillCommand: ParsableCommand {
 
                 Exit codes: 0 no claim fails, 1 a claim fails, 69 a drill could not finish, 130 ctrl-c.
                 """)
+        static let helpPage = HelpPage(examples: [
+            "warren drill run confirms": "one drill on a throw-away cluster",
+            "warren drill run --uri amqp://localhost": "all drills on that broker, without crashes",
+        ])
 
         /// Checked only in `run`: the value of an unknown option would be reported as an unknown drill.
         @Argument(

@@ -7,7 +7,11 @@ import WarrenRemote
 
 /// The options that name a remote broker.
 struct EndpointOptions: ParsableArguments {
+    /// What a command does to its broker. One that only reads takes the ``localBroker`` if no other is named.
+    enum Use { case reading, changing }
+
     static let localBroker = "http://127.0.0.1:15672"
+    static let defaultAddressHelp = "Without an address or --context, it reads the broker at \(localBroker)."
     static let unlockHelp = ArgumentHelp(
         "Unlock this context or host. Remote brokers are locked by default.", valueName: "name")
     static let addressHelp = ArgumentHelp(
@@ -88,9 +92,14 @@ struct EndpointOptions: ParsableArguments {
         return options
     }
 
-    /// The same, with the broker on this machine if no other is named.
-    func orLocalBroker(adding words: [String]) throws -> EndpointOptions {
-        try adding(words.isEmpty && !namesBroker ? [Self.localBroker] : words)
+    /// The same for a command that needs a broker.
+    func adding(_ words: [String], for use: Use) throws -> EndpointOptions {
+        guard words.isEmpty, !namesBroker else { return try adding(words) }
+        guard use == .reading else {
+            throw Failure(
+                "ADDRESS is missing; specify a broker: its address, such as localhost, or --context NAME", .usage)
+        }
+        return try adding([Self.localBroker])
     }
 
     /// What to write if a bare word was meant as a broker.
@@ -110,16 +119,8 @@ struct EndpointOptions: ParsableArguments {
                 say: Main.warn, knock: plan.knock)
             (plan.urls, plan.login) = try await connector.find()
             return try RemoteTarget(plan)
-        } catch let failure as Failure {
-            throw failure
-        } catch let problem as RemoteTarget.Problem {
-            throw Failure(problem.description, .usage)
-        } catch let error as EndpointError {
-            throw error.failure
         } catch {
-            let isUnavailable = error is Connector.NotFound || error is Tunnel.Failure
-            throw Failure(
-                (context.map { "--context \($0): " } ?? "") + "\(error)", isUnavailable ? .unavailable : .usage)
+            throw Failure(connecting: error, to: context)
         }
     }
 
@@ -164,20 +165,23 @@ struct EndpointOptions: ParsableArguments {
 extension EndpointOptions {
     /// Runs some work on the first endpoint that answers, and closes all afterwards.
     func withEndpoint<Value>(_ work: (RemoteEndpoint, RemoteTarget) async throws -> Value) async throws -> Value {
-        try await withTarget { try await work($0.endpoints[RemoteEndpoint.firstOverview(of: $0.endpoints).place], $0) }
+        try await withTarget { target in
+            let endpoint = target.endpoints[try await RemoteEndpoint.firstOverview(of: target.endpoints).place]
+            do { return try await work(endpoint, target) } catch EndpointError.notFound(let object) {
+                // The API has answered, so what it lacks is something that the user has named.
+                throw Failure(EndpointError.notFound(object).message, .usage)
+            }
+        }
     }
 
     /// Runs some work on the broker, and closes its endpoints afterwards.
     func withTarget<Value>(_ work: (RemoteTarget) async throws -> Value) async throws -> Value {
-        guard let target = try await target() else {
-            throw Failure("specify a broker: its address, such as localhost, or --context NAME", .usage)
-        }
+        guard let target = try await target() else { preconditionFailure("adding(_:for:) names a broker") }
         let result = await Result { try await work(target) }
         for endpoint in target.endpoints { await endpoint.shutdown() }
         do {
             return try result.get()
         } catch let error as EndpointError {
-            if case .notBegun = error { throw Failure(error.message, .usage) }
             throw error.failure
         }
     }
@@ -188,6 +192,8 @@ extension EndpointError {
     var failure: Failure {
         switch self {
         case .unauthorized, .forbidden: Failure(message, .notPermitted)
+        case .notBegun: Failure(message, .usage)
+        case .refused: Failure(message, .no)
         default: Failure(message, .unavailable)
         }
     }
@@ -197,5 +203,19 @@ extension RemoteTarget {
     /// Throws unless a command may change the broker. `unlock` has the names that the user has given.
     func checkAllowed(unlock: [String]) throws(Failure) {
         if let reason = refusal(unlock: unlock) { throw Failure(reason, .notPermitted) }
+    }
+}
+
+extension Failure {
+    /// Why a broker could not be opened, perhaps that of a context.
+    init(connecting error: any Error, to context: String? = nil) {
+        switch error {
+        case let failure as Failure: self = failure
+        case let problem as RemoteTarget.Problem: self.init(problem.description, .usage)
+        case let error as EndpointError: self = error.failure
+        default:
+            let isUnavailable = error is Connector.NotFound || error is Tunnel.Failure
+            self.init((context.map { "--context \($0): " } ?? "") + "\(error)", isUnavailable ? .unavailable : .usage)
+        }
     }
 }

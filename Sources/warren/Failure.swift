@@ -4,7 +4,7 @@ import ArgumentParser
 enum ExitStatus: Int32 {
     /// The answer is no: findings, or a drill that failed.
     case no = 1
-    /// The command line is wrong.
+    /// The command line is wrong, or names a vhost, a queue or a file that cannot be used.
     case usage = 2
     /// An endpoint cannot be reached, or an address is not available (EX_UNAVAILABLE).
     case unavailable = 69

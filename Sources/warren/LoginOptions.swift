@@ -20,7 +20,8 @@ struct LoginOptions: ParsableArguments {
     func password() throws -> String? {
         guard let passwordFile else { return nil }
         do throws(PasswordError) {
-            return try PasswordSource.read(file: passwordFile)
+            return try PasswordSource.read(
+                file: passwordFile == StandardStream.name ? StandardStream.inputPath : passwordFile)
         } catch {
             throw Failure("--password-file \(passwordFile): \(error.reason)", .usage)
         }

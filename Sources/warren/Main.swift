@@ -3,6 +3,7 @@ import CWarrenMalloc
 import Foundation
 import WarrenBasics
 import WarrenPOSIX
+import WarrenReports
 import WarrenTerminal
 
 /// The start of the program: parses and runs the command, and turns an error into a message and an exit code.
@@ -106,6 +107,10 @@ enum Main {
     }
 
     private static func end(with error: any Error) -> Never {
+        if let report = CheckCommand.nagiosReport(of: error, arguments: CommandLine.arguments) {
+            print(report.lines.map(\.visible).joined(separator: "\n"))
+            exit(report.state.rawValue)
+        }
         if let failure = error as? Failure {
             standardError("warren: \(visible(failure.description))")
             exit(failure.status.rawValue)
@@ -114,7 +119,7 @@ enum Main {
         let code = WarrenCommand.exitCode(for: error)
         let message = WarrenCommand.fullMessage(for: error)
         if code.isSuccess {
-            print(message)
+            print(HelpPage.complete(message))
             exit(0)
         }
         if !message.isEmpty { standardError(visible(message)) }

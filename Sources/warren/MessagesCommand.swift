@@ -11,7 +11,7 @@ import WarrenMessagesModel
 import WarrenRemote
 
 /// `warren messages`: saves, restores and moves the messages of a queue, for scripts.
-struct MessagesCommand: ParsableCommand {
+struct MessagesCommand: Subcommand {
     static let configuration = CommandConfiguration(
         commandName: "messages", abstract: "Save, restore or move messages; convert queues.",
         discussion:
@@ -20,56 +20,82 @@ struct MessagesCommand: ParsableCommand {
             moved, or if the broker may have dropped one that was put back.
             """,
         subcommands: [Save.self, Restore.self, Move.self, Convert.self])
+    static let helpPage = HelpPage(examples: [
+        "warren messages move localhost orders.dlq --to-origin": "send dead letters back"
+    ])
 
-    struct Save: AsyncParsableCommand {
+    struct Save: AsyncParsableCommand, Subcommand {
         static let configuration = CommandConfiguration(
             abstract: "Write the ready messages to a JSON Lines file that only you can read.",
+            usage: "warren messages save [<options>] <address> ... <queue> <file>",
             discussion:
                 "Without --take, the messages are held while they are saved, "
                 + "so at most \(HoldStatus.maxMessages.grouped) are saved."
         )
+        static let helpPage = HelpPage(
+            examples: ["warren messages save localhost orders.dlq dead.jsonl": "copy the messages to a file"],
+            unusedOptions: [HelpPage.metrics])
 
         @Argument(
             help: ArgumentHelp(
-                "The broker's addresses, the queue, and a new file. With --take, an existing save file is appended to.",
-                valueName: "address-queue-file"), completion: .file()) var words: [String]
+                "The broker's addresses, the queue, and a new file or - for standard output. With --take, an existing save file is appended to.",
+                valueName: "address-queue-file"), completion: .file()) var words: [String] = []
         @Flag(help: "Remove each message from the queue once it is on disk.") var take = false
         @OptionGroup var options: Options
 
         func run() async throws {
-            let (options, names) = try options.reading(words, as: "QUEUE FILE", 2...2)
-            let (queue, file) = (names[0], names[1])
-            let path = URL(filePath: file).path(percentEncoded: false)
-            try await options.run { MoveOrder(from: QueueID(vhost: $0, name: queue), to: .file(path), keeps: !take) }
+            var (options, names) = try options.reading(words, ["QUEUE", "FILE"])
+            func save(to path: String) async throws {
+                try await options.run {
+                    MoveOrder(from: QueueID(vhost: $0, name: names[0]), to: .file(path), keeps: !take)
+                }
+            }
+            guard names[1] == StandardStream.name else {
+                return try await save(to: URL(filePath: names[1]).path(percentEncoded: false))
+            }
+            guard !take else {
+                throw Failure(
+                    "--take requires a file: a message that is sent to standard output is not safe on disk", .usage)
+            }
+            options.printsMessages = true
+            try await StandardStream.printFile(writtenBy: save)
         }
     }
 
-    struct Restore: AsyncParsableCommand {
+    struct Restore: AsyncParsableCommand, Subcommand {
         static let configuration = CommandConfiguration(
             abstract: "Publish the messages of a file to a queue. The file is kept.",
+            usage: "warren messages restore [<options>] <address> <file> [<queue>]",
             discussion:
                 "An interrupted restore resumes where it stopped, and skips the lines that were restored to the same queue before more were saved."
         )
+        static let helpPage = HelpPage(
+            examples: [
+                "warren messages restore localhost dead.jsonl orders": "publish the messages of the file to orders"
+            ], unusedOptions: [HelpPage.metrics])
 
         @Argument(
             help: ArgumentHelp(
-                "The broker's address, the file, and the queue if it is not the one that the messages were saved from.",
-                valueName: "address-file-queue"), completion: .file()) var words: [String]
+                "The broker's address, the file or - for standard input, and the queue if it is not the one that the messages were saved from.",
+                valueName: "address-file-queue"), completion: .file()) var words: [String] = []
         @Option(help: ArgumentHelp("Begin at this line of the file.", valueName: "number")) var fromLine: Int?
         @OptionGroup var options: Options
 
         func validate() throws { if fromLine ?? 1 < 1 { throw ValidationError("--from-line counts from 1") } }
 
         func run() async throws {
-            let (options, names) = try options.reading(words, as: "FILE [QUEUE]", 1...2)
-            let (file, queue) = (names[0], names.dropFirst().first)
+            let (options, names) = try options.reading(words, ["FILE"], more: 1)
+            let file = try StandardStream.path(toRead: names[0])
+            let queue = names.dropFirst().first
+            // Standard input has other messages each time, so there is no earlier restore to resume.
+            let fromLine = fromLine ?? (names[0] == StandardStream.name ? 1 : nil)
             let saved: QueueID?
             do {
                 let reader = try MessageFileReader(path: file)
                 try reader.skip(to: fromLine ?? 1)
                 saved = try reader.next()?.queue
             } catch {
-                throw Failure(error.description, .ioError)
+                throw Failure(error.description, .usage)
             }
             guard let saved else { throw Failure("\(file) has no messages to restore", .no) }
             // Messages of several virtual hosts are merged only into a queue that is named in full.
@@ -84,12 +110,16 @@ struct MessagesCommand: ParsableCommand {
         }
     }
 
-    struct Move: AsyncParsableCommand {
+    struct Move: AsyncParsableCommand, Subcommand {
         static let configuration = CommandConfiguration(
-            abstract: "Move the ready messages to another queue, on any broker, or back to where they failed.")
+            abstract: "Move the ready messages to another queue, on any broker, or back to where they failed.",
+            usage: "warren messages move [<options>] <address> ... <queue> (--to <queue> | --to-origin)")
+        static let helpPage = HelpPage(
+            examples: ["warren messages move localhost orders.dlq --to-origin": "send dead letters back"],
+            unusedOptions: [HelpPage.metrics])
 
         @Argument(help: ArgumentHelp("The broker's addresses, then the queue.", valueName: "address-queue")) var words:
-            [String]
+            [String] = []
         @Option(
             help: ArgumentHelp(
                 "The target queue. Use CONTEXT:QUEUE for a queue on another broker.",
@@ -111,7 +141,7 @@ struct MessagesCommand: ParsableCommand {
         }
 
         func run() async throws {
-            let (options, names) = try options.reading(words, as: "QUEUE", 1...1)
+            let (options, names) = try options.reading(words, ["QUEUE"])
             let queue = names[0]
             guard let to else {
                 return try await options.run { MoveOrder(from: QueueID(vhost: $0, name: queue), to: .origin) }
@@ -126,7 +156,7 @@ struct MessagesCommand: ParsableCommand {
                     let contexts = try ContextFile.load(path: nil, environment: ProcessInfo.processInfo.environment)
                     other = try await RemoteTarget(opening: contexts.context(named: context))
                 } catch {
-                    throw Failure("--to \(context): \(error)", .usage)
+                    throw Failure("--to \(context): \(error)", Failure(connecting: error).status)
                 }
             }
             try await options.run(to: other, in: toVhost ?? other?.context?.vhost) {
@@ -161,6 +191,9 @@ struct MessagesCommand: ParsableCommand {
         @Option(help: ArgumentHelp("At most this many messages.", valueName: "number")) var count: Int?
         @OptionGroup var consent: Consent
 
+        /// No option: whether standard output is for the messages, so that the result goes to standard error.
+        var printsMessages = false
+
         var remote: EndpointOptions { consent.remote }
         private var yes: Bool { consent.yes }
 
@@ -170,16 +203,17 @@ struct MessagesCommand: ParsableCommand {
             }
         }
 
-        /// Takes the broker's addresses from the start of a command's arguments, and returns the rest: `count` words of the form `usage`.
-        func reading(_ words: [String], as usage: String, _ count: ClosedRange<Int>) throws -> (Options, [String]) {
-            let needsAddress = !remote.namesBroker && words.count > count.lowerBound
-            let addresses = max(words.count - count.upperBound, needsAddress ? 1 : 0)
-            guard count.contains(words.count - addresses) else {
-                throw Failure("give the arguments as ADDRESS \(usage)", .usage)
-            }
+        /// The options with the broker's addresses, and the arguments that follow those; see ``Operands``.
+        func reading(_ words: [String], _ names: [String], more: Int = 0) throws -> (Options, [String]) {
+            let operands = try Operands(words, names, more: more, at: remote, for: .changing)
             var options = self
-            options.consent.remote = try remote.adding(Array(words.prefix(addresses)))
-            return (options, Array(words.dropFirst(addresses)))
+            options.consent.remote = operands.remote
+            return (options, operands.values)
+        }
+
+        private func printResult(_ tally: MoveTally, of order: MoveOrder) {
+            let line = "\(order.from.name): \(tally.words(order))".visible
+            if printsMessages { Main.standardError(line) } else { Main.standardOutput(line) }
         }
 
         /// Asks, carries out the order that `make` gives for the vhost, and prints the result. Without `--vhost`, that is
@@ -192,9 +226,6 @@ struct MessagesCommand: ParsableCommand {
             let selection: MessageSelection
             do { selection = try MessageSelection(parsing: only) } catch {
                 throw Failure("--only: \(error.text)", .usage)
-            }
-            guard remote.namesBroker else {
-                throw Failure("specify a broker: its address, such as localhost, or --context NAME", .usage)
             }
             try await remote.withEndpoint { endpoint, target in
                 var order = make(remote.vhost ?? preferred ?? target.context?.vhost ?? fallback)
@@ -228,7 +259,7 @@ struct MessagesCommand: ParsableCommand {
                         }
                     }
                 }
-                Main.standardOutput("\(order.from.name): \(tally.words(order))".visible)
+                printResult(tally, of: order)
                 if tally.atRisk.contains(where: \.wereReturned) { throw Failure("messages may have been dropped", .no) }
                 if !tally.isComplete, tally.moved < order.count || tally.unsure > 0 {
                     throw Failure("not all messages were moved", .no)
@@ -249,23 +280,8 @@ struct MessagesCommand: ParsableCommand {
             }
             for line in lines + notice.lines + more { Main.standardError(line.visible) }
             if yes { return }
-            guard LoginPrompt.isAvailable else {
-                throw Failure("nothing was done; add --yes to proceed without confirmation", .no)
-            }
-            Main.standardError(
-                notice.risksLoss ? "Type the queue's name to continue: " : "Continue? [y/N] ", terminator: "")
-            let answer = await Self.readAnswer()
-            guard notice.risksLoss ? answer == order.from.name : ["y", "yes"].contains(answer.lowercased()) else {
-                throw Failure("no message was moved", .no)
-            }
-        }
-
-        /// A line from the terminal. It is empty if the task is cancelled first.
-        private static func readAnswer() async -> String {
-            let lines = AsyncStream<String> { continuation in
-                Thread.detachNewThread { continuation.yield(readLine() ?? "") }
-            }
-            return await lines.first { _ in true } ?? ""
+            try await Confirmation.ask(
+                typing: notice.risksLoss ? order.from.name : nil, orFailWith: "no message was moved")
         }
 
         /// Only the messages say where they will go, so they are read before the last question. If putting them back could drop
@@ -351,7 +367,7 @@ struct MessagesCommand: ParsableCommand {
                 return try await move { progress.show($0) }
             }
             // After a signal the command ends here.
-            if Task.isCancelled { Main.standardOutput("\(order.from.name): \(tally.words(order))".visible) }
+            if Task.isCancelled { printResult(tally, of: order) }
             return tally
         }
     }

@@ -8,7 +8,7 @@ import WarrenMessages
 import WarrenProxy
 
 /// `warren perf`: load on one broker, or on several side by side.
-struct PerfCommand: AsyncParsableCommand {
+struct PerfCommand: AsyncParsableCommand, Subcommand {
     enum Format: String, ExpressibleByArgument, CaseIterable {
         case text, json
     }
@@ -22,6 +22,9 @@ struct PerfCommand: AsyncParsableCommand {
             its own queues, and fails if the numbers of published and consumed messages differ. \
             Ctrl-c stops the test and deletes the queues.
             """)
+    static let helpPage = HelpPage(examples: [
+        "warren perf --uri amqp://localhost --persistent --confirms 100": "persistent messages with confirms"
+    ])
 
     @Option(name: .customLong("uri"), help: ArgumentHelp("AMQP URI; one for each broker.", valueName: "amqp-uri"))
     var uris: [String]

@@ -12,15 +12,18 @@ import WarrenRemote
 import WarrenReports
 
 /// `warren record`: writes what a console would see, without a terminal.
-struct RecordCommand: AsyncParsableCommand {
+struct RecordCommand: AsyncParsableCommand, Subcommand {
     static let configuration = CommandConfiguration(
         commandName: "record", abstract: "Write what the console sees to a file.",
         discussion: """
             It runs until ctrl-c or SIGTERM, and prints each event. The file is gzipped JSON Lines and contains no \
             passwords or message bodies. View it with 'warren replay FILE'.
-            """)
 
-    @Argument(help: "The file to create.", completion: .file()) var file: String
+            \(EndpointOptions.defaultAddressHelp) With --probe it changes the broker, so it requires an address.
+            """)
+    static let helpPage = HelpPage(examples: ["warren record night.jsonl.gz localhost": "record until ctrl-c"])
+
+    @Argument(help: "The file to create; - is standard output.", completion: .file()) var file: String
     @Argument(help: EndpointOptions.addressHelp) var addresses: [String] = []
     @OptionGroup var remote: EndpointOptions
 
@@ -34,28 +37,32 @@ struct RecordCommand: AsyncParsableCommand {
 
     func validate() throws {
         guard (1...1_000).contains(limit) else { throw ValidationError("--limit \(limit): use 1 to 1000 MB") }
+        if Operands.isAddress(file) { throw ValidationError("FILE is missing; the arguments are FILE [ADDRESS]") }
+        if file == StandardStream.name, isatty(STDOUT_FILENO) == 1 {
+            throw ValidationError("a recording is compressed; send standard output to a file or a pipe")
+        }
     }
 
     func run() async throws {
-        guard let target = try await remote.adding(addresses).target() else {
-            throw Failure("specify a broker after the file: its address, such as localhost, or --context NAME", .usage)
-        }
-        if probe {
-            do { try target.checkAllowed(unlock: unlock) } catch {
-                throw Failure("--probe declares queues and publishes, but \(error)", .notPermitted)
+        try await remote.adding(addresses, for: probe ? .changing : .reading).withTarget { target in
+            if probe {
+                do { try target.checkAllowed(unlock: unlock) } catch {
+                    throw Failure("--probe declares queues and publishes, but \(error)", .notPermitted)
+                }
             }
-        }
-        let writer = try RecordingWriter.create(file, limit: limit * 1_000_000)
-        do {
-            try await StopSignals.run(cleaningUpWithin: .seconds(15), else: "the probe's queues stay for 5 minutes") {
-                try await record(target, with: writer)
+            let writer = try RecordingWriter.create(file, limit: limit * 1_000_000)
+            do {
+                try await StopSignals.run(cleaningUpWithin: .seconds(15), else: "the probe's queues stay for 5 minutes")
+                {
+                    try await record(target, with: writer)
+                }
+            } catch is Interrupted {
+                // A signal is the usual end of a recording.
+            } catch EndpointError.notFound(let what) where target.vhost != nil {
+                throw Failure("--vhost: \(EndpointError.notFound(what).message)", .usage)
+            } catch let error as RecordingError {
+                throw Failure(error.description, .ioError)
             }
-        } catch is Interrupted {
-            // A signal is the usual end of a recording.
-        } catch let error as EndpointError {
-            throw error.failure
-        } catch let error as RecordingError {
-            throw Failure(error.description, .ioError)
         }
     }
 
@@ -73,12 +80,18 @@ struct RecordCommand: AsyncParsableCommand {
         try await writer.record(
             target.name, at: target.endpoints, vhost: target.vhost, interval: target.context?.refresh ?? .seconds(1),
             diagnosis: diagnosis, probe: probe ? (target.probe, queue) : nil
-        ) { Main.standardOutput("\(clock.time($0.time, decimals: 1))  \($0.subject): \($0.text)".visible) }
+        ) { event in
+            let line = "\(clock.time(event.time, decimals: 1))  \(event.subject): \(event.text)".visible
+            if file == StandardStream.name { Main.standardError(line) } else { Main.standardOutput(line) }
+        }
     }
 }
 
 extension RecordingWriter {
     static func create(_ path: String, limit: Int = defaultLimit) throws(Failure) -> RecordingWriter {
-        do { return try RecordingWriter(path: path, limit: limit) } catch { throw Failure(error.description, .ioError) }
+        guard path != StandardStream.name else {
+            return RecordingWriter(descriptor: STDOUT_FILENO, name: "standard output", limit: limit)
+        }
+        do { return try RecordingWriter(path: path, limit: limit) } catch { throw Failure(error.description, .usage) }
     }
 }

@@ -6,11 +6,16 @@ import WarrenReports
 import WarrenTerminal
 
 /// `warren replay`: the console on a recording, or its report.
-struct ReplayCommand: AsyncParsableCommand, ConsoleHost {
+struct ReplayCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
     static let configuration = CommandConfiguration(
-        commandName: "replay", abstract: "Open the console on a recording, or report on it.")
+        commandName: "replay", abstract: "Open the console on a recording, or report on it.",
+        usage: "warren replay [<options>] <file>")
+    static let helpPage = HelpPage(
+        examples: ["warren replay night.jsonl.gz --report --since 02:00": "what happened after two in the morning"],
+        unusedOptions: ["--read-only", "--refresh", "--record"])
 
-    @Argument(help: "A file written by 'warren record', --record or ctrl-w.", completion: .file()) var file: String
+    @Argument(help: "A file written by 'warren record', --record or ctrl-w; - is standard input.", completion: .file())
+    var file: String
     @Flag(help: "Print the incident as Markdown. The default without a terminal.") var report = false
     @Option(
         help: ArgumentHelp("Begin the report at this time of day, such as 14:02 or 14:02:10.", valueName: "time"),
@@ -26,11 +31,15 @@ struct ReplayCommand: AsyncParsableCommand, ConsoleHost {
     }
 
     func run() async throws {
+        if file == StandardStream.name, Screen.isAvailable {
+            throw Failure("standard input is the terminal; name a file, or send a recording through a pipe", .usage)
+        }
         if display.record != nil { throw Failure("--record is for a broker, not for a replay", .usage) }
         let settings = try display.settings()
         let recording = try await ConsoleSession.beforeScreen(isEphemeral: false) {
-            do throws(RecordingError) { return try Recording(path: file) } catch {
-                throw Failure(error.description, .ioError)
+            let path = try StandardStream.path(toRead: file)
+            do throws(RecordingError) { return try Recording(path: path) } catch {
+                throw Failure(error.description, .usage)
             }
         }
         guard Screen.isAvailable, !report, since == nil, until == nil else {

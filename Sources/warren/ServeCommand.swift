@@ -7,7 +7,7 @@ import WarrenLocalCluster
 import WarrenManagementServer
 
 /// `warren serve`: the broker without the console.
-struct ServeCommand: AsyncParsableCommand {
+struct ServeCommand: AsyncParsableCommand, Subcommand {
     static let configuration = CommandConfiguration(
         commandName: "serve",
         abstract: "Run only the broker. See its --help for options.",
@@ -22,6 +22,9 @@ struct ServeCommand: AsyncParsableCommand {
             administrator with full permissions. Durable data is stored in --data, by default in
             $XDG_STATE_HOME/warren/data, or in $XDG_STATE_HOME/warren/cluster-3 for a three-node cluster.
             """)
+    static let helpPage = HelpPage(examples: [
+        "warren serve --nodes 3 --data ./data": "a cluster that keeps its messages in ./data"
+    ])
 
     @OptionGroup var broker: BrokerOptions
     @OptionGroup var login: LoginOptions

@@ -9,7 +9,7 @@ import WarrenRemote
 import WarrenTerminal
 
 /// `warren snapshot`: prints the state of a broker once, as text or JSON.
-struct SnapshotCommand: AsyncParsableCommand {
+struct SnapshotCommand: AsyncParsableCommand, Subcommand {
     enum Format: String, ExpressibleByArgument, CaseIterable {
         case text, json
     }
@@ -24,7 +24,12 @@ struct SnapshotCommand: AsyncParsableCommand {
             HTTP API. If the broker refuses the request or fails to answer, nothing is printed, \
             and the exit code is 77 or 69. \
             --panel contexts prints one line for each context in config.yaml, including those that fail.
+
+            \(EndpointOptions.defaultAddressHelp)
             """)
+    static let helpPage = HelpPage(
+        examples: ["warren snapshot localhost --panel connections --format json": "every connection, as JSON"],
+        unusedOptions: [HelpPage.amqp])
 
     @Argument(help: EndpointOptions.addressHelp) var addresses: [String] = []
     @OptionGroup var remote: EndpointOptions
@@ -60,42 +65,19 @@ struct SnapshotCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let display = try DisplayOptions.parse([])
-        print(try await panel == .contexts ? written(ofAllContexts(display)) : ofOneBroker(display))
+        guard panel != .contexts else { return print(try written(await ofAllContexts(DisplayOptions.parse([])))) }
+        let isTable = format == .text && size == nil && panel.noun != nil
+        let isPicture = format == .text && !isTable
+        let snapshot = try await remote.adding(addresses, for: .reading).snapshot(
+            of: panel, size: size ?? ConsoleSession.snapshotSize, diagnoses: isPicture || panel == .diagnosis,
+            withAllPages: isTable)
+        guard isTable, snapshot.isList else { return print(try written(snapshot)) }
+        snapshot.gap.map(Main.warn)
+        print(snapshot.table.joined(separator: "\n"))
     }
 
     private func written(_ snapshot: Snapshot) throws -> String {
         format == .text ? snapshot.text : try snapshot.json()
-    }
-
-    private func ofOneBroker(_ display: DisplayOptions) async throws -> String {
-        guard let target = try await remote.adding(addresses).target() else {
-            throw Failure(
-                "snapshot requires an address, such as localhost, or --context NAME: an embedded broker would be empty",
-                .usage)
-        }
-        var settings = try display.settings()
-        settings.context = target.context.map(ContextLabel.init)
-        settings.queues.vhost = target.vhost
-        settings.actionLog = .standard(environment: ProcessInfo.processInfo.environment)
-        let session = ConsoleSession(
-            broker: ConsoleBroker(endpoints: target.endpoints, settings: settings), display: display)
-        let taken = await Result {
-            let isTable = format == .text && size == nil && panel.noun != nil
-            let snapshot = try await session.snapshot(
-                at: size ?? ConsoleSession.snapshotSize, panel: panel,
-                diagnoses: format == .text && !isTable || panel == .diagnosis)
-            let endpoint = target.endpoints.first { $0.address == snapshot.monitor.endpoint } ?? target.endpoints[0]
-            do throws(EndpointError) {
-                if isTable, let (lines, gap) = try await snapshot.table(from: endpoint) {
-                    gap.map(Main.warn)
-                    return lines.joined(separator: "\n")
-                }
-            } catch { throw error.failure }
-            return try written(snapshot)
-        }
-        for endpoint in target.endpoints { await endpoint.shutdown() }
-        return try taken.get()
     }
 
     private func ofAllContexts(_ display: DisplayOptions) async throws -> Snapshot {
@@ -107,5 +89,26 @@ struct SnapshotCommand: AsyncParsableCommand {
         return await Snapshot.contexts(
             of: BrokerDirectory(open: contexts.open), settings: try contexts.boardSettings(),
             size: size ?? ConsoleSession.snapshotSize)
+    }
+}
+
+extension EndpointOptions {
+    /// Reads one panel of the broker. Without `withAllPages`, a long list has only the page that the console would load.
+    func snapshot(
+        of panel: PanelID, size: Size = ConsoleSession.snapshotSize, diagnoses: Bool = false, withAllPages: Bool
+    ) async throws -> Snapshot {
+        try await withTarget { target in
+            let display = try DisplayOptions.parse([])
+            var settings = try display.settings()
+            settings.context = target.context.map(ContextLabel.init)
+            settings.queues.vhost = target.vhost
+            settings.actionLog = .standard(environment: ProcessInfo.processInfo.environment)
+            let session = ConsoleSession(
+                broker: ConsoleBroker(endpoints: target.endpoints, settings: settings), display: display)
+            let snapshot = try await session.snapshot(at: size, panel: panel, diagnoses: diagnoses)
+            guard withAllPages else { return snapshot }
+            let endpoint = target.endpoints.first { $0.address == snapshot.monitor.endpoint } ?? target.endpoints[0]
+            return try await snapshot.withAllPages(from: endpoint)
+        }
     }
 }

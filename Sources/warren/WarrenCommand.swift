@@ -15,7 +15,8 @@ struct WarrenCommand: AsyncParsableCommand {
             """,
         version: Build.version,
         subcommands: [
-            ConsoleCommand.self, DemoCommand.self, ServeCommand.self, SnapshotCommand.self, RecordCommand.self,
+            ConsoleCommand.self, DemoCommand.self, ServeCommand.self, QueuesCommand.self, SnapshotCommand.self,
+            RecordCommand.self,
             ReplayCommand.self, DefinitionsCommand.self, MessagesCommand.self,
             CheckCommand.self, AuditCommand.self, DrillCommand.self, PerfCommand.self,
         ], defaultSubcommand: ConsoleCommand.self)

@@ -118,7 +118,6 @@ def record(demo):
     demo.tmux("send-keys", ":browse orders.eu.dlq", "Enter")
     demo.wait_for("at most")
     demo.press("enter")
-    demo.press("enter")
     demo.wait_for("holds 92")
     stills["messages"] = demo.still()
     for key in ("esc", "esc", "1"):

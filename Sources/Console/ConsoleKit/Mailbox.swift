@@ -4,19 +4,20 @@ package import WarrenTerminal
 /// Passes the results of tasks to the thread that owns the screen. Any thread may post; a post ends the screen's wait.
 package final class Mailbox<Event: Sendable>: Sendable {
     private let contents = Mutex<(latest: Event?, events: [Event])>((nil, []))
-    private let waker: Waker
+    private let waker: Waker?
 
-    package init(waker: Waker) { self.waker = waker }
+    /// Without a waker, the reader must look for itself.
+    package init(waker: Waker?) { self.waker = waker }
 
     package func post(_ event: Event) {
         contents.withLock { $0.events.append(event) }
-        waker.wake()
+        waker?.wake()
     }
 
     /// Posts a complete state, which replaces the one that was posted before.
     package func post(latest event: Event) {
         contents.withLock { $0.latest = event }
-        waker.wake()
+        waker?.wake()
     }
 
     /// Removes and returns everything posted: the latest state first, so that answers find their objects.

@@ -55,6 +55,9 @@ package protocol Panel: Sendable {
 
     // MARK: Drawing
 
+    /// What the help says about the parts of its screen, besides the columns of a list.
+    static var legend: [(part: String, meaning: String)] { get }
+
     /// Draws the panel, or the object that is open in it. The whole canvas is the panel's, and may have any size.
     static func draw(_ state: any PanelContext, _ canvas: inout Canvas)
 }
@@ -64,6 +67,7 @@ extension Panel {
     package static var polls: Set<Resource> { [] }
     package static var isPerVhost: Bool { true }
     package static var actions: PanelActions { PanelActions() }
+    package static var legend: [(part: String, meaning: String)] { [] }
     package static var noTarget: String { "nothing is selected" }
 
     package static func freshness(_ state: any PanelContext) -> Freshness { Freshness(state.monitor.overview) }

@@ -27,13 +27,19 @@ package final class RecordingWriter: @unchecked Sendable {
 
     /// Creates the file.
     /// - Throws: If it exists, or cannot be created.
-    package init(path: String, limit: Int = defaultLimit) throws(RecordingError) {
-        (self.path, self.limit) = (path, limit)
+    package convenience init(path: String, limit: Int = defaultLimit) throws(RecordingError) {
         let descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else {
             let reason = errno == EEXIST ? "it exists; choose a new name" : String(cString: strerror(errno))
             throw RecordingError(description: "cannot record to \(path): \(reason)")
         }
+        self.init(descriptor: descriptor, name: path, limit: limit)
+    }
+
+    /// Writes to an open file or pipe, and closes it at the end. `name` is what errors call it.
+    package init(descriptor: Int32, name: String, limit: Int = defaultLimit) {
+        path = name
+        self.limit = limit
         file = gzdopen(descriptor, "wb")
     }
 

@@ -8,7 +8,7 @@ package import WarrenMonitor
 package struct Check {
     /// The problems at the end of the observation, in the chosen virtual host.
     package let verdict: Verdict
-    private let monitor: MonitorState
+    let monitor: MonitorState
     private let muting: Muting
     private let vhost: String?
 
@@ -102,6 +102,13 @@ package struct Check {
             ?? .unreachable(monitor.endpoint, reason: "\(gap.subject): \(gap.reason)")
     }
 
+    /// The problems that are not muted and have at least some severity; none for nil. That the broker cannot be reached
+    /// is a ``failure`` instead.
+    package func problems(from least: Problem.Severity?) -> [Verdict.Line] {
+        guard let least else { return [] }
+        return (verdict.alarms + verdict.notes).filter { $0.severity >= least && $0.problem.kind != .brokerUnreachable }
+    }
+
     // MARK: Text
 
     /// One line for each problem and each part that was not checked, and then the counts. Names may contain control characters.
@@ -112,7 +119,7 @@ package struct Check {
                 + line.effects.map { "            \(sentence($0))" }
         }
         let problems =
-            (verdict.alarms + verdict.notes).flatMap { lines($0, $0.severity.rawValue) }
+            (verdict.alarms + verdict.notes).flatMap { lines($0, $0.severity.word) }
             + verdict.muted.flatMap { lines($0, "muted") }
         let gaps = verdict.notChecked.map { "not checked: \($0.subject) (\($0.reason))" }
         let isComplete = gaps.isEmpty && delay == nil
@@ -125,7 +132,7 @@ package struct Check {
         return problems + gaps + [last]
     }
 
-    private func sentence(_ problem: Problem) -> String {
+    func sentence(_ problem: Problem) -> String {
         let subject = problem.subject
         let place = subject.vhost.isEmpty ? "" : " in \(subject.vhost)"
         return (subject == .broker ? "" : "\(subject.type.rawValue) \(subject.title)\(place): ") + problem.summary

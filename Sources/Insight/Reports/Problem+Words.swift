@@ -19,6 +19,11 @@ extension Problem {
     }
 }
 
+extension Problem.Severity {
+    /// Its name in all texts. The raw value is its name in JSON and in recordings.
+    package var word: String { self == .info ? "note" : rawValue }
+}
+
 extension Verdict {
     /// "1 critical" and "2 warnings", without those that are 0.
     package func counts(where isCounted: (Line) -> Bool = { _ in true }) -> [(

@@ -19,7 +19,8 @@ extension RecordingWriter {
     /// - Parameters:
     ///   - probe: A probe to run meanwhile, and the name of its queues.
     ///   - tell: Called with each event.
-    /// - Throws: `EndpointError` if the broker refuses the user or never answers, and ``RecordingError``.
+    /// - Throws: `EndpointError` if the broker refuses the user or never answers, `notFound` for an unknown vhost, and
+    ///   ``RecordingError``.
     package func record(
         _ broker: String, at endpoints: [PollingClient.Endpoint], vhost: String?, interval: Duration,
         diagnosis: DiagnosisOptions, probe: (any ConfirmProbing, QueueID)?, tell: (LoggedEvent) -> Void
@@ -36,11 +37,19 @@ extension RecordingWriter {
         if let (probe, name) = probe { await client.probe(probe, named: name) }
         var (past, history) = (StateHistory(), EventHistory())
         var countedAt: Duration?
+        // A vhost that is deleted later is part of what is recorded.
+        var hasFoundVhost = false
         var failure: (any Error)?
         do {
             for await monitor in states {
                 if case .refused(let error) = monitor.status { throw error }
                 if case .unreachable(let error) = monitor.status, monitor.capabilities == nil { throw error }
+                if let vhost, !hasFoundVhost, let vhosts = monitor.vhosts.value {
+                    guard vhosts.contains(where: { $0.name === vhost }) else {
+                        throw EndpointError.notFound("vhost '\(vhost)'")
+                    }
+                    hasFoundVhost = true
+                }
                 if monitor.counted != nil, monitor.queues.sampledAt != countedAt {
                     countedAt = monitor.queues.sampledAt
                     client.send(.focus(Focus(rows: Self.queuesToRead(monitor))))

@@ -18,7 +18,7 @@ private func console(_ panel: PanelID, product: EndpointCapabilities.Product = .
 private func keys(_ text: String) -> [Key] { text.map { $0 == "\t" ? .tab : $0 == "\n" ? .enter : .character($0) } }
 
 extension [Effect] {
-    fileprivate var sent: Mutation? { lazy.compactMap { if case .perform(let sent) = $0 { sent } else { nil } }.first }
+    var sent: Mutation? { lazy.compactMap { if case .perform(let sent) = $0 { sent } else { nil } }.first }
 }
 
 extension ConsoleState {
@@ -32,7 +32,7 @@ struct AdministrationTests {
         var state = try console(.users)
         _ = state.press(keys("cbob\ts3cret\ts3cret"))
         #expect(!state.screen.contains("s3cret"))
-        let mutation = try #require(state.press(keys("\n\n")).sent)
+        let mutation = try #require(state.press(keys("\n")).sent)
         #expect((mutation.request as? UserChange)?.password == .new("s3cret"))
         let record = try JSONEncoder().encode(ActionRecord(mutation, endpoint: "", time: Date()))
         #expect(!String(decoding: record, as: UTF8.self).contains("s3cret"))
@@ -54,7 +54,7 @@ struct AdministrationTests {
     @Test("new tags keep the password, and an emptied limit is removed")
     func onlyTags() throws {
         var state = try console(.users)
-        let effects = state.press(keys("e\t\t\tmonitoring\t\t") + [.control("u"), .enter, .enter])
+        let effects = state.press(keys("e\t\t\tmonitoring\t\t") + [.control("u"), .enter])
         let change = try #require(effects.sent?.request as? UserChange)
         #expect(change.password == .kept && change.tags == ["monitoring"])
         #expect(change.limits.changed.isEmpty && change.limits.removed.map(\.name) == [LimitInfo.channels])
@@ -63,7 +63,7 @@ struct AdministrationTests {
     @Test("the login in use loses its tag only after a confirmation that says so")
     func ownLogin() async throws {
         var state = try console(.users)
-        let effects = state.press(keys("je\t\t\t") + [.control("u"), .enter, .enter])
+        let effects = state.press(keys("je\t\t\t") + [.control("u"), .enter])
         #expect(effects.sent == nil)
         for case .reread(let ticket, let mutation) in effects {
             _ = state.update(.reread(ticket, await mutation.readAnew(FixtureEndpoint())), at: state.now)
@@ -93,7 +93,7 @@ struct AdministrationTests {
         var monitor = state.monitor
         monitor.vhosts.value?.append(VhostInfo(name: "a"))
         _ = state.update(.monitor(monitor), at: state.now)
-        #expect(state.press(keys("c\n\n")).sent == .setPermission(PermissionInfo(user: "app", vhost: cell.id.vhost)))
+        #expect(state.press(keys("c\n")).sent == .setPermission(PermissionInfo(user: "app", vhost: cell.id.vhost)))
     }
 
     @Test("LavinMQ is offered no topic permissions and no limits of users")

@@ -33,7 +33,7 @@ extension ConsoleState {
 
     /// Presses some keys, lets the form find nothing to warn of, and sends it.
     fileprivate mutating func submit(after keys: [Key]) -> [Effect] {
-        let effects = press(keys + [.enter, .enter])
+        let effects = press(keys + [.enter])
         return effects + answer(effects)
     }
 
@@ -139,7 +139,7 @@ struct BrowserTests {
         _ = await state.read(state.press(["m"]), queue, version: broker.version)
         #expect(state.shows("counts") == broker.warns && state.shows("safety copy") == allowsCopies)
         #expect(state.shows(allowsCopies ? "saved to a copy" : "No copy is kept") == broker.warns)
-        let effects = state.press([.enter, .enter])
+        let effects = state.press([.enter])
         guard broker.warns, !allowsCopies else { return #expect(effects.performed != nil) }
         #expect(await state.read(effects, queue, version: broker.version).performed == nil)
         #expect(state.press([.tab, .tab, .enter]).performed == nil)
@@ -152,7 +152,7 @@ struct BrowserTests {
         var state = try Fixture.console(monitor: Fixture.monitor(queues: [queue]))
         state.settings.actionLog = ActionLog(file: URL(filePath: "/state/actions.jsonl"))
         queue.arguments["x-shred-after"] = 5
-        #expect(await state.read(state.press(["m", .enter, .enter]), queue).performed == nil)
+        #expect(await state.read(state.press(["m", .enter]), queue).performed == nil)
         #expect(state.prose.contains("does not know the setting x-shred-after") && state.press(["y"]).performed != nil)
     }
 
@@ -317,7 +317,7 @@ struct BrowserTests {
         let switching = state.press([.up, " "])
         #expect(state.press(["y"]).performed == nil, "the queue is read again first")
         _ = await state.read(switching, queue)
-        #expect(state.prose.contains("are saved to a copy, about 23M: \(state.copiesDirectory ?? "")/invoices-"))
+        #expect(state.prose.contains("will be saved to a copy, about 23M: \(state.copiesDirectory ?? "")/invoices-"))
         let effects = state.press(["y"])
         let (mutation, order) = (try #require(effects.performed), try #require(effects.order))
         guard case .file(let path) = order.target else { throw EndpointError.malformed("\(order.target)") }
@@ -344,7 +344,7 @@ struct BrowserTests {
     func publishing() throws {
         var state = try Fixture.console(monitor: Fixture.objects())
         func send() -> String? {
-            let reading = state.press([.enter, .enter])
+            let reading = state.press([.enter])
             return (state.answer(reading).performed?.request as? OutgoingMessage).map {
                 String(decoding: $0.payload, as: UTF8.self)
             }

@@ -259,12 +259,12 @@ func probe() throws {
         return state
     }
     var without = console(nil, Fixture.monitor())
-    #expect(without.press(["p"]).isEmpty && without.status?.text.contains("no AMQP address is known") == true)
+    #expect(without.press(["P"]).isEmpty && without.status?.text.contains("no AMQP address is known") == true)
     var recorded = console("warren.probe.x", FailoverFixture.monitor(now: 9_750))
-    #expect(recorded.press(["p"]).isEmpty && recorded.status?.text.contains("records confirms itself") == true)
+    #expect(recorded.press(["P"]).isEmpty && recorded.status?.text.contains("records confirms itself") == true)
     var state = console("warren.probe.x", Fixture.monitor())
-    #expect(state.lines.contains { $0.contains("confirms are not measured; p starts a probe") })
-    guard case .reread(let ticket, .startProbe(probeName))? = state.press(["p"]).first else {
+    #expect(state.lines.contains { $0.contains("confirms are not measured; P starts a probe") })
+    guard case .reread(let ticket, .startProbe(probeName))? = state.press(["P"]).first else {
         Issue.record("nothing was asked")
         return
     }
@@ -274,7 +274,7 @@ func probe() throws {
     var running = Fixture.monitor()
     running.probe = ProbeReading(probeName, at: 60_000)
     _ = state.update(.monitor(running), at: state.now)
-    guard case .reread(_, .stopProbe(probeName))? = state.press(["p"]).first else {
+    guard case .reread(_, .stopProbe(probeName))? = state.press(["P"]).first else {
         Issue.record("it is not asked to stop")
         return
     }

@@ -72,7 +72,7 @@ struct CompanyTests {
         for size in [Size(columns: 80, rows: 24), usual, Size(columns: 200, rows: 55)] {
             var queues = try Company.console(size, .queues)
             seen += try Company.console(size, .overview).render().text + queues.render().text
-            _ = queues.press(["f"])
+            _ = queues.press(["Z"])
             seen += queues.render().text
         }
         try expectGolden(seen, in: Screens.folder.appending(path: "company.txt"))
@@ -105,7 +105,7 @@ struct CompanyTests {
     @Test("one key folds the retry and dead-letter queues into the rows of the 12 work queues")
     func fold() throws {
         var state = try Company.console(usual, .queues)
-        _ = state.press(["f"])
+        _ = state.press(["Z"])
         #expect(state.list.rows.map(\.ref.id.name).sorted() == Company.services.sorted())
     }
 
@@ -123,6 +123,58 @@ struct CompanyTests {
         let names = Company.services.flatMap { [$0, $0 + ".dlq"] }
         let shown = TextWidth.cutDistinct(names, width)
         #expect(Set(shown).count == names.count && shown.allSatisfy { TextWidth.of($0) <= width })
+    }
+
+    @Test("a name that must be cut first loses what it shares with its neighbours")
+    func sharedParts() {
+        let names = [
+            "billing.invoice-generation", "billing.invoice-generation.retry.30s", "billing.tax",
+            "lonely.long-name-of-a-queue",
+        ]
+        #expect(
+            TextWidth.cutDistinct(names, 19) == [
+                "…invoice-generation", "invoice-g…retry.30s", "billing.tax", "lonely.lo…f-a-queue",
+            ])
+        #expect(TextWidth.cutDistinct([names[0]], 18, among: names) == ["invoice-generation"])
+        #expect(
+            TextWidth.cutDistinct(["orders.production.queue", "mail.production.queue"], 18) == [
+                "orders.production…", "mail.production…",
+            ])
+    }
+
+    @Test("at 80×24 the overview has all five subjects, and no retry queue without a problem")
+    func smallOverview() throws {
+        let text = try Company.console(Size(columns: 80, rows: 24), .overview).render().text
+        for title in ["Exchanges", "Queues", "Unacked", "Confirms", "Nodes"] { #expect(text.contains("╭─ \(title)")) }
+        #expect(
+            try !Company.console(Size(columns: 200, rows: 55), .overview).render().text.contains(
+                /\n│[ >][a-z-]+ +\S+\.retry\./))
+    }
+
+    @Test("at 80 columns the Queues panel keeps its rates and consumers")
+    func narrowQueues() throws {
+        let heads = try Company.console(Size(columns: 80, rows: 24), .queues).lines[3]
+        #expect(["IN/s", "OUT/s", "CONS"].allSatisfy(heads.contains), "\(heads)")
+    }
+
+    @Test("a dialog shows the whole name, however narrow the screen is", arguments: ["p", "a"] as [Key])
+    func wholeNameInDialog(key: Key) throws {
+        var state = try Company.console(Size(columns: 44, rows: 40), .queues)
+        let name = "notifications.customer-webhook-outbound.retry.30s"
+        state.list.select(.queue(QueueID(vhost: "notifications-prod", name: name)))
+        _ = state.press([key])
+        let inside = state.render().text.split(separator: "\n").compactMap { $0.firstMatch(of: /│ ([^│ ]+) *│/)?.1 }
+        #expect(inside.joined().contains(name), "\(state.render().text)")
+    }
+
+    @Test("a change of a few messages has no trend, and one old spike does not flatten a chart")
+    func calmCharts() {
+        #expect(!ChartUnit.count.isWorthTrend([0, 1, 0, 3]) && ChartUnit.count.isWorthTrend([700, 710, 720]))
+        func top(spikesAt places: Set<Int>) -> Double {
+            LineChart([((0..<60).map { places.contains($0) ? 900 : 10 }, .text)], fromZero: true).scale.upperBound
+        }
+        #expect(top(spikesAt: [10, 11, 12]) == 20)
+        #expect(top(spikesAt: [57, 58]) == 1_000 && top(spikesAt: [10, 40]) == 1_000)
     }
 
     @Test("a chart joins samples that are 5 s apart, and leaves a gap where samples are missing")

@@ -72,7 +72,7 @@ import WarrenMessagesModel
         _ = state.enter(text: "ops") + state.press([.tab]) + state.enter(text: "s3cret")
         let screen = state.lines.joined()
         #expect(screen.contains("Log in to staging") && !screen.contains("s3cret") && !screen.contains("on production"))
-        let effects = state.press([.enter, .enter])
+        let effects = state.press([.enter])
         let ticket = try #require(state.opening?.ticket)
         #expect(effects.contains(.openContext(ticket, "staging", Login(user: "ops", password: "s3cret"))))
         #expect(!"\(effects)".contains("s3cret"))

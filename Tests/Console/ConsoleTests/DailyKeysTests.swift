@@ -208,7 +208,7 @@ func tree() throws {
         ]
         monitor.detail = Sample(value: detail, sampledAt: .seconds(60))
     }
-    let effects = state.press(["t"])
+    let effects = state.press(["Z"])
     #expect(effects.contains(.monitor(.open(.topology(vhost: nil)))))
     let tree = state.lines[3...].prefix { !$0.hasPrefix("╰") }.map { $0.drop { $0 == " " || $0 == ">" } }
     #expect(

@@ -63,7 +63,7 @@ struct DashboardTests {
             .attention: ["Needs attention 3", "payments", "drops 12/s as unroutable:"],
             .queues: ["Queues", "payments", "211", "orders.eu", "1900", "+120"],
             .exchanges: [
-                "Exchanges", "orders", "820/s", "orders.eu 820/s", "✖ no queue", "no rate per",
+                "Exchanges", "orders", "820/s", columns > 80 ? "orders.eu 820/s" : "3 queues", "✖ no queue",
             ],
             .nodes: ["Nodes 3 of 3 up", "212M", "RabbitMQ 3.10.8"],
         ]
@@ -119,7 +119,7 @@ struct DashboardTests {
         #expect((state.dialog as? ConfirmDialog)?.mutation == .purgeQueue(QueueID(vhost: "/", name: "orders.eu")))
         _ = state.press([.escape, .backTab, "c"])
         state.enter(text: "new")
-        for case .perform(let mutation) in state.pressAndCheck([.enter, .enter]) {
+        for case .perform(let mutation) in state.pressAndCheck([.enter]) {
             _ = state.update(.performed(mutation, .success(.accepted)), at: state.now)
         }
         #expect(state.targetQueue?.name == "new", "before the broker lists the queue")
@@ -166,7 +166,7 @@ struct DashboardTests {
             monitor.wiring.value = Wiring(bindings: [binding], consumers: [])
         }
         #expect(state.verdict.notes.map(\.problem.kind) == [.oldDeadLetters])
-        _ = state.press(["G", .enter, "G", "M"])
+        _ = state.press(["G", "k", .enter, "G", "M"])
         #expect(state.panel == .diagnosis && state.form?.fields[1].text == "their origin" && state.form?.problem == nil)
         _ = state.press([.escape, "2", "/"] + Fixture.names[4].map(Key.character) + [.enter, "M"])
         #expect(state.panel == .queues && state.form?.fields[1].text == "their origin")

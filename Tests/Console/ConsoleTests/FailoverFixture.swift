@@ -32,6 +32,17 @@ enum FailoverFixture {
             isInjected: person, text: text)
     }
 
+    /// A queue of the common fixture, moved to the nodes of this cluster so that no crash stops it.
+    private static func mirrored(_ listed: QueueInfo) -> QueueInfo {
+        var queue = listed
+        queue.type = .classic
+        queue.node = nodes[0]
+        queue.mirrors = Array(nodes.dropFirst())
+        queue.members = nil
+        queue.online = nil
+        return queue
+    }
+
     /// The queues as listed before the crash.
     static var infos: [QueueInfo] {
         var orders = Fixture.queue("orders.eu", "quorum", ready: 1, unacked: 0, rates: (1, 1, 1), consumers: 1)
@@ -102,7 +113,8 @@ enum FailoverFixture {
                 monitor.timeline = Sample(value: answer(now: now), sampledAt: time)
                 monitor.timeline.interval = .milliseconds(250)
                 monitor.watched = monitor.clusterLog.queues.map(\.id)
-                monitor.queues.value?.items.removeAll { $0.name == "reports" }
+                let listed = (monitor.queues.value?.items ?? []).filter { $0.name != "reports" }
+                monitor.queues.value?.items = listed.map { monitor.watched.contains($0.id) ? $0 : mirrored($0) }
                 monitor.time = time
                 change(&monitor)
             }, capabilities: capabilities)

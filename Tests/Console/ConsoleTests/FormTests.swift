@@ -9,7 +9,7 @@ private func declared(_ arguments: String) throws -> (ConsoleState, Mutation) {
     state.enter(text: "cjobs")
     _ = state.press(Array(repeating: .tab, count: 8))
     state.enter(text: arguments)
-    let sent = state.pressAndCheck([.enter, .enter]).compactMap {
+    let sent = state.pressAndCheck([.enter]).compactMap {
         if case .perform(let mutation) = $0 { mutation } else { nil }
     }
     return (state, try #require(sent.first))
@@ -133,7 +133,7 @@ func refusalOfAnotherObject() throws {
     func bind(in vhost: String) -> Form { .bind(to: QueueID(vhost: vhost, name: "jobs"), at: state.now) }
     state.open(bind(in: "a"))
     state.enter(text: "missing")
-    guard case .perform(let mutation)? = state.pressAndCheck([.enter, .enter]).first else {
+    guard case .perform(let mutation)? = state.pressAndCheck([.enter]).first else {
         Issue.record("nothing was sent")
         return
     }

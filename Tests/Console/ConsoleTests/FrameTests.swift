@@ -87,7 +87,7 @@ func wide() throws {
     let at120 = try Fixture.console(columns: 120, rows: 40).texts
     #expect(at120[3].contains("TYPE READY▼ TREND NET/min OUTLOOK UNACKED IN/s OUT/s CONSUMERS"))
     #expect(at120[14] == "invoices")
-    #expect(at120.contains("in 310/s out 190/s acked 190/s unacked 50") && at120.contains("ready 28.4k"))
+    #expect(at120.contains("in 310/s · out 190/s · acked 190/s · unacked 50") && at120.contains("ready 28.4k"))
     let at200 = try Fixture.console(columns: 200, rows: 48).texts
     #expect(at200[3].contains("TREND") && at200[3].contains("BYTES MEMORY NODE POLICY"))
     #expect(at200.contains { $0.contains("rabbit@mq-1") })
@@ -110,7 +110,7 @@ func detail() throws {
     #expect(state.texts[2] == "queue payments")
     #expect(lines[3] == " state running  ready 211  unacked 10/10!  consumers 1  bytes –  memory 140k")
     #expect(lines[4] == " vhost /  classic, durable  on rabbit@mq-1")
-    #expect(state.texts[8] == "in 2.0/s out 0/s acked 0/s unacked 10")
+    #expect(state.texts.contains("in 2.0/s · out 0/s · acked 0/s · unacked 10"))
     #expect(lines.contains("   CLIENT              PREFETCH  ACK USER TAG"))
     #expect(lines.contains("   10.0.4.17:50112 (1)       10  yes pay  pay-2"))
     #expect(lines[23].contains("esc back"))

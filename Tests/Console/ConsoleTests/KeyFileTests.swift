@@ -14,13 +14,13 @@ func rebinding() throws {
         delete: [ctrl-x, Delete]
         help: ["?", f2]
         problems: []
-        filter: n
+        filter: N
         """, file: "keys.yaml")
     #expect(map.keys(of: .purgeQueue) == ["X"])
     #expect(map.keys(of: .deleteQueue) == [.control("x"), .delete])
     #expect(map.keys(of: .help) == ["?", .function(2)])
     #expect(map.keys(of: .problemsOnly) == [])
-    #expect(map.keys(of: .filter) == ["n"])
+    #expect(map.keys(of: .filter) == ["N"])
     #expect(map.action(for: "p", among: KeyScope.panel(.queues).actions) == nil)
     for action in Action.all
     where ![.purgeQueue, .deleteQueue, .help, .problemsOnly, .filter].contains(action) {

@@ -163,7 +163,7 @@ func declaring() throws {
     effects = state.press(["a", "m", "q", ".", "x", .enter])
     #expect(effects == [])
     #expect(state.lines.contains { $0.contains("are reserved") })
-    effects = state.pressAndCheck([.control("u"), "j", "o", "b", "s", .enter, .enter])
+    effects = state.pressAndCheck([.control("u"), "j", "o", "b", "s", .enter])
     #expect(
         effects.first == .perform(.declareQueue(QueueID(vhost: "/", name: "jobs"), QueueSettings())))
     #expect(state.dialog == nil && state.status?.text == "Declaring jobs …")

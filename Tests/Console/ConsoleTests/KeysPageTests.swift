@@ -26,7 +26,7 @@ private enum KeysPage {
         actions also take the name of an object: `:purge orders`, `:tail events`. To change keys, write lines such as
         `purge: X` or `delete: [ctrl-x, F8]` to `~/.config/warren/keys.yaml`.
 
-        In a confirmation dialog, `y` confirms and `n` cancels. `y` does nothing in the first 300 ms, in pasted text, or where a name
+        Enter submits a form from any of its fields. In a confirmation dialog, `y` confirms and `n` cancels. `y` does nothing in the first 300 ms, in pasted text, or where a name
         must be typed. Panels for features that the broker lacks are hidden.
         """
 
@@ -40,6 +40,8 @@ private enum KeysPage {
         for (title, scopes) in scopes {
             parts.append(table("## " + title, rows(common.filter { scopes.contains($0.scope) })))
         }
+        let shared = KeyMeanings.all.map { ["`\($0.key.name)`", $0.meaning] }
+        parts.append(table("## Keys that several panels share", shared, head: ["Key", "Does"]))
         parts.append("## In one panel")
         for panel in PanelID.allCases {
             let (both, list, detail) = (panel.type.actions.both, panel.type.actions.list, panel.type.actions.detail)

@@ -30,7 +30,7 @@ struct MovingMessagesTests {
         let order = MoveOrder(
             from: Self.invoices, to: .queue("attic"), count: 120,
             selection: try MessageSelection(parsing: "reason=expired age>2h"))
-        let reading = state.press([.enter, .enter])
+        let reading = state.press([.enter])
         #expect(state.answer(reading).first == .perform(.move(order)))
     }
 
@@ -46,7 +46,7 @@ struct MovingMessagesTests {
             _ = type(to, &state)
             _ = state.press([.tab, .tab, .tab])
             _ = type(only, &state)
-            #expect(state.press([.enter, .enter]).isEmpty)
+            #expect(state.press([.enter]).isEmpty)
             guard let form = state.dialog as? Form else { throw Problem.noForm }
             #expect(form.problem?.text == problem)
             _ = state.press([.escape])

@@ -139,8 +139,7 @@ func declareExchange() throws {
     var state = try open(.exchanges)
     _ = state.press(["c", .enter])
     #expect(state.lines.contains { $0.contains("! an exchange needs a name") })
-    _ = state.press(["n", "e", "w", .tab, .tab, .right, .right, .enter])
-    let effects = state.press([.enter])
+    let effects = state.press(["n", "e", "w", .tab, .tab, .right, .right, .enter])
     #expect(
         performed(effects)
             == .declareExchange(ObjectID(vhost: "/", name: "new"), ExchangeSettings(type: "topic")))
@@ -194,7 +193,7 @@ func bindings() throws {
     _ = state.press([.tab, .tab])
     for key in "*.us.#" { _ = state.press([.character(key)]) }
     #expect(
-        performed(state.pressAndCheck([.enter, .enter]))
+        performed(state.pressAndCheck([.enter]))
             == .bind(BindingInfo(vhost: "/", source: "orders", destination: "orders.us", routingKey: "*.us.#")))
 }
 
@@ -205,7 +204,7 @@ func publishing() throws {
     for key in "hello" { _ = state.press([.character(key)]) }
     _ = state.press([.tab, .tab, .tab])
     for key in "a=1 b=x" { _ = state.press([.character(key)]) }
-    let asked = state.press([.enter, .enter])
+    let asked = state.press([.enter])
     let effects = state.answer(asked)
     let mutation = try #require(performed(effects))
     let (exchange, message) = (mutation.target, try #require(mutation.request as? OutgoingMessage))

@@ -80,7 +80,7 @@ private func notOnWarren(panel: PanelID) throws {
 private func upgradeChecklist() throws {
     var state = try console(.upgrade)
     #expect(!state.flowingText.contains("khepri_db"))
-    _ = state.press(["/"] + "ha-billing".map(Key.character) + [.enter, "f"])
+    _ = state.press(["/"] + "ha-billing".map(Key.character) + [.enter, "r"])
     #expect(state.dialog == nil && state.status?.text.contains("First convert its 1 mirrored queue") == true)
     #expect(state.flowingText.contains("WHAT TO DO") && !state.flowingText.contains("Remove the mirroring keys"))
 }

@@ -93,7 +93,7 @@ func setAgain() throws {
     var long = orders
     long.definition["dead-letter-routing-key"] = .string(String(repeating: "k", count: 2_000))
     var state = try console(.policies) { $0.policies.value = [long] }
-    let asked = state.press([.enter, "e", .enter, .enter])
+    let asked = state.press([.enter, "e", .enter])
     let effects = state.answer(asked)
     #expect(effects.contains(.perform(.setPolicy(long))))
     var tabbed = orders

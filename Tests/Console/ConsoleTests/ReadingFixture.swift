@@ -28,7 +28,7 @@ enum ReadingFixture {
     /// A running tail that has received some messages.
     static func tail(_ count: Int = 5, size: Size = Size(columns: 80, rows: 24)) throws -> ConsoleState {
         var state = try Fixture.console(columns: size.columns, rows: size.rows, monitor: monitor(), panel: .exchanges)
-        _ = state.press(":tail orders".map(Key.character) + [.enter, .enter, .enter])
+        _ = state.press(":tail orders".map(Key.character) + [.enter, .enter])
         state.status = nil
         try state.arrive((0..<count).map { message($0) })
         return state
@@ -58,7 +58,7 @@ enum ReadingFixture {
         monitor.wallClock = 1_798_259_940
         monitor.queues.value?.items[0].name = queue
         var state = try Fixture.console(columns: size.columns, rows: size.rows, monitor: monitor)
-        let reading = state.press(["m", .enter, .enter])
+        let reading = state.press(["m", .enter])
         _ = state.answer(reading)
         try state.hold((0..<count).map(deadLetter))
         return state

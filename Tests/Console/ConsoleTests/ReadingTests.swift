@@ -63,21 +63,21 @@ struct ReadingTests {
         var state = try Fixture.console(monitor: Given.monitor(), isReadOnly: true)
         _ = state.press(command("tail orders"))
         #expect(state.form == nil && state.status?.text.contains("read-only") == true)
-        let effects = state.press(command("queues events") + ["m", "7", .enter, .enter])
+        let effects = state.press(command("queues events") + ["m", "7", .enter])
         #expect(effects.contains(.read(.begin(try #require(state.feed).ticket, Given.events, .offset(7)))))
     }
 
     @Test("a tail of unroutable messages is sent only after a confirmation")
     func unroutable() throws {
         var state = try Fixture.console(monitor: Given.monitor())
-        let effects = state.press(command("tail orders") + [.tab, .tab, " ", .enter, .enter])
+        let effects = state.press(command("tail orders") + [.tab, .tab, " ", .enter])
         #expect(state.feed == nil && effects.contains { if case .reread = $0 { true } else { false } })
     }
 
     @Test("a stream is read on as the user moves down, and after a failure behind its latest message")
     func paging() throws {
         var state = try Fixture.console(monitor: Given.monitor())
-        _ = state.press(command("read events") + [.enter, .enter])
+        _ = state.press(command("read events") + [.enter])
         let ticket = try #require(state.feed).ticket
         #expect(try state.arrive((0..<505).map { Given.message($0, offset: 100 + $0) }).isEmpty)
         #expect(state.press([.pageDown]) == [.read(.more(ticket))])

@@ -35,7 +35,7 @@ extension Fixture {
     /// The Drills panel after its first drill.
     static func drilled(_ size: Size) throws -> ConsoleState {
         var state = try console(columns: size.columns, rows: size.rows, panel: .drills)
-        for case .perform(let mutation) in state.press(["r"]) {
+        for case .perform(let mutation) in state.press(["D"]) {
             _ = state.update(.drilled(drillReport), at: state.now)
             _ = state.update(.performed(mutation, .success(.accepted)), at: state.now)
         }
@@ -90,23 +90,23 @@ struct ReliabilityPanelTests {
     @Test("a change that only a client can make is no key, and the key says what to do")
     func noKey() throws {
         var state = try console(.audit)
-        #expect(state.press(["f"]) == [] && state.dialog == nil)
+        #expect(state.press(["r"]) == [] && state.dialog == nil)
         #expect(state.status?.text.hasPrefix("fix: the console cannot fix this. Recreate it as durable") == true)
     }
 
     @Test("a read-only console fixes nothing and drills only a throw-away cluster")
     func readOnly() throws {
         var (audit, drills) = (try console(.audit, isReadOnly: true), try console(.drills, isReadOnly: true))
-        _ = audit.press(["j", "f"]) + drills.press(["b"])
+        _ = audit.press(["j", "r"]) + drills.press(["H"])
         #expect(audit.dialog == nil && drills.dialog == nil)
-        #expect(drills.press(["r"]) == [.perform(.runDrills([.transactions], isHere: false))])
+        #expect(drills.press(["D"]) == [.perform(.runDrills([.transactions], isHere: false))])
     }
 
     @Test("one drill runs at a time, shows in every panel, and stops by key")
     func running() throws {
         var state = try console(.drills)
-        _ = state.press(["r"])
-        #expect(state.press(["j", "r"]) == [])
+        _ = state.press(["D"])
+        #expect(state.press(["j", "D"]) == [])
         _ = state.press(["2"])
         #expect(state.render().text.contains("drill transactions runs on a throw-away cluster"))
         #expect(state.press(["S"]).contains(.stop(.drill)))
@@ -130,4 +130,24 @@ struct ReliabilityPanelTests {
         let page = AuditResults(AuditReport(survey)).page
         #expect(page.items.count == AuditResults.maxOfAKind && page.totalCount == 10_000)
     }
+}
+
+@Test("the audit's critical risks get one line in Needs attention, which follows the newest audit")
+func auditLine() throws {
+    func console(overview: Int?, panelAt: Duration?) throws -> ConsoleState {
+        let monitor = Fixture.monitor { monitor in
+            monitor[AuditResults.risks] = Sample(value: .some(overview), sampledAt: .seconds(50))
+            if let panelAt { monitor[AuditResults.list] = Sample(value: Fixture.audit, sampledAt: panelAt) }
+        }
+        return try Fixture.console(columns: 120, rows: 40, monitor: monitor, panel: .overview)
+    }
+    func line(_ state: ConsoleState) -> String? { state.lines.first { $0.contains("· audit") } }
+    var risky = try console(overview: 3, panelAt: nil)
+    #expect(line(risky)?.contains("audit: 3 critical risks of losing messages  :audit") == true)
+    _ = risky.press(["G", .enter])
+    #expect(risky.panel == .audit)
+    #expect(try line(console(overview: 0, panelAt: .seconds(40))) == nil)
+    #expect(try line(console(overview: 0, panelAt: .seconds(55))) != nil)
+    // A large broker is audited only in the panel.
+    #expect(try line(console(overview: nil, panelAt: .seconds(40))) != nil)
 }

@@ -365,7 +365,7 @@ struct SideEffectTests {
     @Test("a form whose change has side effects leads to a confirmation, and sends nothing before")
     func formAsks() throws {
         var state = try Fixture.console(monitor: Fixture.objects())
-        let asked = state.press(["P", .enter, .enter])
+        let asked = state.press(["P", .enter])
         let effects = state.answer(asked, with: SideEffects(overflows: [id("invoices"): .init(count: 1)]))
         #expect(!(asked + effects).contains { if case .perform = $0 { true } else { false } })
         #expect(state.render().text.contains("A length limit drops 1 message from the head of invoices."))
@@ -378,7 +378,7 @@ struct SideEffectTests {
         _ = state.press(["P"])
         state.enter(text: "typed")
         let typed = try #require(state.form).fields.map(\.text)
-        let asked = state.press([.enter, .enter])
+        let asked = state.press([.enter])
         _ = state.answer(asked, with: SideEffects(overflows: [id("invoices"): .init(count: 1)]))
         #expect(state.form == nil && state.press([.escape]).isEmpty)
         #expect(state.form?.fields.map(\.text) == typed && typed.contains { $0.contains("typed") })

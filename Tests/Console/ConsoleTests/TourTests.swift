@@ -166,7 +166,7 @@ struct TourTests {
         _ = tourist.state.show(.messages)
         let before = tourist.keys.count
         try tourist.follow(until: .bind)
-        #expect(Array(tourist.keys[before...]) == ["*", "M", "enter", "enter"])
+        #expect(Array(tourist.keys[before...]) == ["*", "M", "enter"])
     }
 
     @Test("a change that fails or hits another object ends no step")

@@ -72,7 +72,7 @@ private struct Shop {
         await headless.run("users app")
         // Only the tags change: the password must still work afterwards.
         try await fill("e", ["", "", "", "monitoring"])
-        await headless.press(["p"])
+        await headless.press(["@"])
         try await headless.press(.right, until: "the column shop") { $0.selectedMatrixVhost == "shop" }
         try await fill("c", [#"^app\."#, #"^app\.|^events$|^amq\.default$"#, #"^(app|shared)\."#])
     }
@@ -105,7 +105,7 @@ private struct Shop {
             try WarrenTestSupport.Command.run([Repository.warren, "definitions", "diff", "--connect", address, file])
         }
         await headless.run("definitions")
-        try await fill("d", [file])
+        try await fill(.control("e"), [file])
         #expect(try FileManager.default.attributesOfItem(atPath: file)[.posixPermissions] as? Int == 0o600)
         try await select("shop", in: "vhosts")
         await headless.press([.control("d"), .tab] + "shop".map(Key.character))
@@ -117,8 +117,8 @@ private struct Shop {
         #expect(before.status == 1 && before.output.contains("+ queue billing in shop"), "\(before.errors)")
         #expect(before.output.contains("+ user app"))
         await headless.run("definitions")
-        try await fill("f", [file])
-        await headless.press(["i", .tab])
+        try await fill("O", [file])
+        await headless.press(["A", .tab])
         try await headless.answer { _ in .enter }
         let after = try diff()
         #expect(after.status == 0 && after.output.hasPrefix("No differences"), "\(after.output)")

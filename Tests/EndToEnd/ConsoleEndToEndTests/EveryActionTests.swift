@@ -152,7 +152,7 @@ struct EveryActionTests {
 
     private func lookAtTree(_ terminal: TmuxSession) async throws {
         try await filter(terminal, "3", "desk")
-        try terminal.press("t")
+        try terminal.press("Z")
         try await terminal.wait(forText: "└─ a.# → queue inbox")
         try terminal.press("Escape")
         try await terminal.wait(for: "the list again") { screen in

@@ -104,7 +104,7 @@ struct EverydayJobsTests {
         try await Operator.does { user in
             try await user.declareShop()
             try await user.select("orders", in: "3")
-            try await user.press("r")
+            try await user.press("Y")
             try await user.type("new.eu")
             try await user.sees("The message reaches 1 queue: billing.")
             try await user.type("rope")
@@ -128,7 +128,7 @@ struct EverydayJobsTests {
         }
     }
 
-    @Test("a quorum work queue with a dead-letter queue: 8 keys in one form, which lists what it creates")
+    @Test("a quorum work queue with a dead-letter queue: 7 keys in one form, which lists what it creates")
     func declare() async throws {
         try await Operator.does { user in
             try await user.console.wait(for: "the broker") { $0.monitor.capabilities != nil }
@@ -136,15 +136,15 @@ struct EverydayJobsTests {
             try await user.type("jobs")
             try await user.press(.tab, .tab, " ", .tab, " ")
             try await user.sees("Creates jobs.dlq")
-            try await user.press(.enter, .enter)
+            try await user.press(.enter)
             let queue = try await user.console.endpoint.queue(vhost: "/", name: "jobs")
             #expect(queue.type == .quorum && queue.arguments["x-dead-letter-routing-key"] == "jobs.dlq")
             #expect(try await user.ready("jobs.dlq") == 0)
-            #expect(user.keys == 8)
+            #expect(user.keys == 7)
         }
     }
 
-    @Test("a user who can only watch: 5 keys after the command that opens the users")
+    @Test("a user who can only watch: 4 keys after the command that opens the users")
     func watcher() async throws {
         try await Operator.does { user in
             try await user.console.wait(for: "the broker") { $0.monitor.capabilities != nil }
@@ -155,15 +155,14 @@ struct EverydayJobsTests {
                 try await user.type(text)
                 try await user.press(key)
             }
-            try await user.press(.enter)
             let viewer = try await ListedUser.read(user.console.endpoint, user: "viewer")
             #expect(viewer.tags == ["monitoring"])
             #expect(viewer.permissions.map { [$0.configure, $0.write, $0.read] } == [["^$", "^$", "^$"]])
-            #expect(user.keys == 5)
+            #expect(user.keys == 4)
         }
     }
 
-    @Test("one order among more dead letters than may be held: 14 keys to find it, restore it, and restore the rest")
+    @Test("one order among more dead letters than may be held: 11 keys to find it, restore it, and restore the rest")
     func needle() async throws {
         let count =
             ProcessInfo.processInfo.environment["WARREN_DEAD_LETTERS"].flatMap(Int.init) ?? HoldStatus.maxMessages + 500
@@ -178,12 +177,12 @@ struct EverydayJobsTests {
             try await eventually("the dead letters") { try await user.ready("billing.dlq") == count ? true : nil }
             try await user.select("billing.dlq", in: "2")
             let before = user.keys
-            try await user.press("m", .enter, .enter)
+            try await user.press("m", .enter)
             try await user.sees("X moves the whole queue")
             try await user.press("X")
             try await user.sees("Remove all \(count.grouped) messages")
             try await user.type("billing.dlq")
-            try await user.press(.enter, .enter)
+            try await user.press(.enter)
             try await user.sees("\(count.grouped) messages exist only in billing.dlq-")
             #expect(try await user.ready("billing.dlq") == 0)
 
@@ -192,14 +191,14 @@ struct EverydayJobsTests {
             try await user.press(.enter)
             try await user.sees("whole file")
             #expect(user.console.state.feed?.log.rows.map(\.message.offset) == [count - 7])
-            try await user.press("M", .enter, .enter)
+            try await user.press("M", .enter)
             try await user.sees("\((count - 1).grouped) messages exist only in")
             #expect(try await user.ready("billing.dlq") == 1)
 
             try await user.press(.escape, "A", "y")
             try await user.console.wait(for: "the end of the reminder") { $0.activityLine == nil }
             #expect(try await user.ready("billing.dlq") == count)
-            #expect(user.keys - before == 14)
+            #expect(user.keys - before == 11)
         }
     }
 
@@ -215,7 +214,7 @@ struct EverydayJobsTests {
             }
             try await user.select("lost", in: "2")
             try await user.console.wait(for: "its consumer") { $0.knownQueue?.consumers == 1 }
-            try await user.press("m", .enter, .enter)
+            try await user.press("m", .enter)
             try await user.sees("X moves the whole queue")
             try await user.press("X")
             try await user.sees("lost has 1 consumer; stop it first")

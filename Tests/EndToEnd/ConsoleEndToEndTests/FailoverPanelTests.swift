@@ -26,7 +26,7 @@ struct FailoverPanelTests {
         try await terminal.wait(for: "rabbit1 leads") {
             FailoverScreen.lane("rabbit1@localhost", on: $0)?.last == "LEADER"
         }
-        try terminal.press("p")
+        try terminal.press("P")
         try await terminal.wait(forText: "Start probe?")
         try await terminal.confirm("Start")
         // One cell is one second.

@@ -38,13 +38,27 @@ struct MainUsesTests {
         try await Clients.wait(for: "work", ready: 10, at: uri)
     }
 
-    @Test("without a terminal the demo prints its overview with the figures of its traffic, and leaves nothing behind")
+    @Test("without a terminal the demo tells its story, loses no message, and leaves nothing behind")
     func demo() throws {
         let (state, temporary) = (try TemporaryFolder(), try TemporaryFolder())
-        let screen = try Command.output(
+        let story = try Command.output(
             [Repository.warren, "demo"], environment: ["XDG_STATE_HOME": state.path, "TMPDIR": temporary.path])
-        #expect(screen.contains(/ready +[1-9]/) && screen.contains(/Queues ([0-9] of )?9 ─/), "\(screen)")
-        #expect(screen.contains("warren3@localhost"), "\(screen)")
+        let steps = story.split(separator: "\n").filter {
+            $0.hasPrefix("== ") || $0.hasPrefix("✓ ") || $0.hasPrefix("Messages:")
+        }
+        #expect(
+            steps.map { $0.replacing(/\b[0-9,]*[1-9][0-9,]* (confirmed|messages?)/) { "N \($0.1)" } } == [
+                "== A small shop is running, and Warren says what is wrong with it",
+                "✓ payments and invoices need attention",
+                "== Declare a queue (key c)", "✓ declare reports: accepted",
+                "== Purge the queue that is filling up (key p)", "✓ purge invoices: N messages deleted",
+                "== Crash a node while clients publish (key f)",
+                "✓ warren2@localhost has crashed, and its replicated queues have new leaders",
+                "== Restart the node (key r)", "✓ warren2@localhost is back, and every queue has all its members",
+                "Messages: N confirmed, 0 lost, 0 duplicated",
+            ], "\(story)")
+        #expect(story.contains("Needs attention") && story.contains(/Queues ([0-9] of )?9 ─/), "\(story)")
+        #expect(story.contains("7[Failover]") && story.contains(/warren2\S* crashed/), "\(story)")
         #expect(try FileManager.default.contentsOfDirectory(atPath: temporary.path) == [])
         withExtendedLifetime((state, temporary)) {}
     }

@@ -71,7 +71,7 @@ struct PluginPanelsTests {
         await headless.run("upgrade")
         try await headless.wait(for: "the disabled flag") { $0.list.rows.contains { $0.ref.name == Self.flag } }
         await headless.press(["j"])
-        try await confirm("f", headless)
+        try await confirm("r", headless)
         #expect(try !api.call("GET", "feature-flags").contains(#""state":"disabled""#))
     }
 

@@ -74,7 +74,7 @@ struct ReliabilityCommandTests {
         try terminal.press("Enter")
         try await terminal.wait(forText: "drop-head")
         try terminal.type("/rule=drop-head invoices")
-        try terminal.press("Enter", "f")
+        try terminal.press("Enter", "r")
         try await terminal.wait(forText: "Sets the policy audit.queue.invoices")
         try await terminal.confirm("Fix")
         try terminal.press("8")

@@ -24,7 +24,7 @@ def test_the_exit_code_tells_health_from_problems_and_from_a_broker_that_was_not
     assert check(broker.url(), password="wrong").returncode == 77
     assert check(f"http://127.0.0.1:{free_port()}").returncode == 69
     unknown = check(broker.url(), "--vhost", "gone")
-    assert unknown.returncode == 2 and "there is no vhost 'gone'" in unknown.stderr
+    assert unknown.returncode == 2 and "vhost 'gone' does not exist" in unknown.stderr
 
     broker.api("PUT", "vhosts/other")
     broker.api("PUT", "vhost-limits/%2F/max-queues", {"value": 1})

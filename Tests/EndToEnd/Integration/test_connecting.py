@@ -197,13 +197,13 @@ def test_the_form_saves_a_context_whose_password_the_console_asks_for(broker, bi
         console.expect("Listening")
         console.press(":context\r", "c")
         console.expect("Add a context")
-        console.press(f"lab\t{broker.address}\tops\r", "\r")
+        console.press(f"lab\t{broker.address}\tops\r")
         console.expect("Saved lab")
         console.press("\r")
         console.expect("Log in to lab")
-        console.press("sesame\r", "\r")
+        console.press("sesame\r")
         console.expect("does not accept this user or password")
-        console.press("open sesame\r", "\r")
+        console.press("open sesame\r")
         console.expect("Now on lab")
         assert b"sesame" not in console.written
     assert mine.read_text() == f"{before}  lab:\n    url: 'http://{broker.address}'\n    user: ops\n{after}"

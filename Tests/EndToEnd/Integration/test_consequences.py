@@ -147,7 +147,7 @@ def test_poison_messages_survive_a_look_at_a_new_dead_letter_queue(place, way):
             console.expect("first")
             console.press("c", "work\t\t \t ")
             console.expect("Creates work.dlq")
-            console.press("\r", "\r")
+            console.press("\r")
             console.expect("accepted")
     else:
         place.declare("work.dlq", "classic")
@@ -269,8 +269,8 @@ def test_messages_that_were_sent_back_from_a_file_are_not_restored_with_its_rest
     place.publish("error", 19, headers={"NServiceBus.FailedQ": "sales"})
     place.publish("error", 1, headers={"NServiceBus.FailedQ": "retired"})
     with place.console("error") as console:
-        for keys, text in [(["m"], "at most"), (["10", "\r", "\r"], "holds 10"), (["X"], "Remove all"), (["error", "\r"], "20 messages exist only"),
-                           (["", "*", "M"], "19 to sales"), (["\r", "\r"], "1 message exists only"), (["A"], "are published"), (["y"], "1 message restored")]:
+        for keys, text in [(["m"], "at most"), (["10", "\r"], "holds 10"), (["X"], "Remove all"), (["error", "\r"], "20 messages exist only"),
+                           (["", "*", "M"], "19 to sales"), (["\r"], "1 message exists only"), (["A"], "are published"), (["y"], "1 message restored")]:
             console.press(*keys)
             console.expect(text)
     assert (place.ready("sales"), place.ready("error")) == (19, 1)

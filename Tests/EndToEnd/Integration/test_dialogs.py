@@ -15,7 +15,7 @@ from terminal import Console
 
 BACKLOG, DEAD_LETTERS = 300, 20
 CTRL_D, CLEAR, UP, DOWN, ESC = "\x04", "\x15", "\x1bOA", "\x1bOB", "\x1b"
-SUBMIT = ["\r", "\r"]
+SUBMIT = ["\r"]
 # The words with which a dialog announces a loss.
 LOSS = re.compile(r"will be deleted|Deletes the queue with|are deleted permanently|drops (about )?\d+ message|drop every message|are lost, not|will drop")
 NOT_ON_RABBITMQ_4_3 = {
@@ -153,7 +153,7 @@ def expect_dead_restored(shop):
 BACKLOG_DELETED = Says(r"backlog on the upstream will be deleted \(100 messages at present\)")
 DROPS_15 = Says("drops 15 messages from the head of dead")
 TAKE_ALL = [*browse(10), "X", Says("Remove all 20"), "dead", "\r", Shows("exist only")]
-PERMISSION = [*select("users", "app-{name}"), "p", Shows("CWR")]
+PERMISSION = [*select("users", "app-{name}"), "@", Shows("CWR")]
 RECONNECT = [Shows("accepted"), close_publisher]
 CASES = {
     "declare a queue": Case("declare", [*select("queues", "work"), "c", "new", Says("Declare a queue"), *SUBMIT]),
@@ -186,9 +186,9 @@ CASES = {
     "delete an exchange": Case("delete-exchange", [*select("exchanges", "shop"), CTRL_D, Says("channels will be closed"), "y"], cuts_off=True),
     "set a limit": Case("set-policy", [":policies\r", "c", "limit\t\t", CLEAR, "^dead$\t\t\tmax-length=5", *SUBMIT, DROPS_15, "y"], loses=15),
     "uncover a limit": Case("clear-policy", [*select("policies", "cover"), CTRL_D, DROPS_15, "y"], hidden_limit, loses=15),
-    "import a limit": Case("import-definitions", [":definitions\r", "f", "{folder}/definitions.json", *SUBMIT, Shows("Compared"), "i", DROPS_15, "y", Shows("sent")],
+    "import a limit": Case("import-definitions", [":definitions\r", "O", "{folder}/definitions.json", *SUBMIT, Shows("Compared"), "A", DROPS_15, "y", Shows("sent")],
                            definitions, loses=15),
-    "fix a finding": Case("fix", [*select("audit", "work"), "f", Says("Sets the policy"), "y"]),
+    "fix a finding": Case("fix", [*select("audit", "work"), "r", Says("Sets the policy"), "y"]),
     "restart a link": Case("restart-link", [*select("federation-links", "events"), "r", BACKLOG_DELETED, "y"], Shop.federate, loses=100),
     "restart a link that keeps its backlog": Case("restart-link", [*select("federation-links", "events"), "r", Says("may arrive twice"), "y"],
                                                   lambda shop: shop.federate(**{"resource-cleanup-mode": "never"})),
@@ -205,7 +205,7 @@ CASES = {
                                                lambda shop: setattr(shop, "auto_ack", True), loses=True),
     "narrow a permission": Case("set-permission", [*PERMISSION, "e", "\t", CLEAR, "^amq", *SUBMIT, Says("no longer publish to shop"), "y", *RECONNECT], cuts_off=True),
     "clear a permission": Case("clear-permission", [*PERMISSION, CTRL_D, Says("may no longer publish"), "y", *RECONNECT], cuts_off=True),
-    "set a topic permission": Case("set-topic-permission", [*PERMISSION, "t", "shop\t^refund", *SUBMIT, Says("may no longer publish"), "y", *RECONNECT], cuts_off=True),
+    "set a topic permission": Case("set-topic-permission", [*PERMISSION, "#", "shop\t^refund", *SUBMIT, Says("may no longer publish"), "y", *RECONNECT], cuts_off=True),
     "clear a topic permission": Case("clear-topic-permission", [*PERMISSION, "x", Says("widens access"), "y"], topic_permission),
     "add a user": Case("add-user", [*select("users", "app-{name}"), "c", "{name}-new\tx\tx", Says("Add a user"), *SUBMIT]),
     "add a watcher": Case("add-watcher", [*select("users", "app-{name}"), "W", "{name}-new\tx\tx", Says("monitoring tag"), *SUBMIT]),
@@ -214,8 +214,8 @@ CASES = {
     "add a vhost": Case("add-vhost", [*select("vhosts", "{name}"), "c", "{name}-new", Says("Add a vhost"), *SUBMIT]),
     "edit a vhost": Case("edit-vhost", [*select("vhosts", "{name}"), "e", "\t\t ", *SUBMIT, Says("will fail .406.: dead, spare"), "y"]),
     "delete a vhost": Case("delete-vhost", [*select("vhosts", "{name}"), CTRL_D, Says("3 queues with"), "{name}", "\r"], loses=True, cuts_off=True),
-    "run a drill": Case("run-drill-here", [*select("drills", "acks"), "b", Says("warren.drill"), "y"]),
-    "probe": Case("probe", ["7", "p", Says("Declares a quorum queue"), "y", Shows("confirmed"), "p", Says("stops publishing"), "y"]),
+    "run a drill": Case("run-drill-here", [*select("drills", "acks"), "H", Says("warren.drill"), "y"]),
+    "probe": Case("probe", ["7", "P", Says("Declares a quorum queue"), "y", Shows("confirmed"), "P", Says("stops publishing"), "y"]),
     "add a member": Case("add-replica", [*select("queues", "work"), "\r", "+", Says("Add a member"), *SUBMIT], nodes=3),
     "remove a member": Case("remove-replica", [*select("queues", "work"), "\r", "_", Says("survives fewer failures"), *SUBMIT], nodes=3),
     "spread the leaders": Case("rebalance", ["6", "B", Says("lead"), "y"], nodes=3),

@@ -82,7 +82,7 @@ def fix_by_key(place, rule, name):
     with Console(place.folder, place.binary, "--context", place.vhost) as console:
         console.press(":upgrade\r")
         console.expect(name)
-        console.press(f"/rule={rule} {name}\r", "f")
+        console.press(f"/rule={rule} {name}\r", "r")
         console.expect({"required-flag": "cannot be undone", "mirrored-queue": "Clients must declare"}.get(rule, "Cancel"))
         console.press("", "", "y")
         eventually(lambda: console.press("") is not None and (rule, name) not in checklist(place, "4.2"), f"the fix of {name}", 120)

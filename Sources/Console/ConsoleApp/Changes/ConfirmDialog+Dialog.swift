@@ -1,6 +1,10 @@
 extension ConfirmDialog: ConsoleDialog {
     package var hints: [KeyHint] {
-        [("esc", "cancel"), ("tab", "next"), ("enter", "choose")] + (takesYes ? [("y", "confirm")] : [])
+        var hints: [KeyHint] = [("esc", "cancel"), ("tab", "next"), ("enter", "choose")]
+        if let index = copyOption, focus == .cancel || focus == .confirm {
+            hints.append(("space", options[index].label))
+        }
+        return hints + (takesYes ? [("y", "confirm")] : [])
     }
     package var resources: Set<Resource> { mutation.resources }
     package var preparesChange: Bool { true }
@@ -24,9 +28,7 @@ extension ConfirmDialog: ConsoleDialog {
     func draw(_ state: ConsoleState, _ canvas: inout Canvas) {
         let (words, vhost, width) = (mutation.words, mutation.target.vhost, canvas.dialogWidth)
         let place = "\(vhost.isEmpty ? "on" : "vhost \(vhost) on") \(state.monitor.endpoint)"
-        var lines: [DialogLine] = [
-            .text(TextWidth.cutMiddle(words.title, width), .title), .text(TextWidth.cutMiddle(place, width), .dim),
-        ]
+        var lines: [DialogLine] = [.text(words.title, .title), .text(place, .dim)]
         lines += (mutation.usesAMQP ? state.amqpAddressLines : []) + [.empty]
         switch lookup {
         case .pending where followsForm:

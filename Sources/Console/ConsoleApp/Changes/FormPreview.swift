@@ -1,3 +1,5 @@
+import WarrenChanges
+
 /// What the change of the open form would do, read from the broker while the user fills the form in.
 struct FormPreview: Sendable {
     let mutation: Mutation
@@ -28,12 +30,16 @@ extension ConsoleState {
         return [.reread(ticket, mutation)]
     }
 
-    /// Whether the form has shown all that a confirmation of this change would, for long enough to be seen.
-    func hasPreviewed(_ mutation: Mutation) -> Bool {
+    /// Whether the form has shown all that a confirmation of this change would, for long enough to be seen. Enter in a field
+    /// is not enough for a change that may delete messages.
+    func hasPreviewed(_ mutation: Mutation, in form: Form) -> Bool {
         guard formPreview?.mutation == mutation, case .known(let radius)? = formPreview?.lookup else { return false }
         let age = now - radius.readAt
         guard !radius.needsTypedName, age <= BlastRadius.maxAge else { return false }
-        return radius.isHarmless || age >= .confirmDelay
+        if radius.isHarmless { return true }
+        guard age >= .confirmDelay else { return false }
+        let mayDelete = radius.lostMessages != 0 || radius.effects.lostMessages > 0
+        return form.focus == form.submit || !mayDelete
     }
 
     /// The lines above the fields of a form.

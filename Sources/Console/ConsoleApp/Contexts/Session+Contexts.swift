@@ -20,7 +20,7 @@ extension Session {
     /// Rings the bell and runs the command, as far as the user wants them.
     func notify(_ notice: Notice) {
         guard let notify = broker.settings.notify else { return }
-        if notify.ringsBell { screen.ringBell() }
+        if notify.ringsBell { screen?.ringBell() }
         guard let command = notice.command(notify) else { return }
         Task { [mailbox] in
             do throws(UserCommand.Failure) {

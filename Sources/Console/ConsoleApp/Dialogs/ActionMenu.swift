@@ -15,7 +15,7 @@ struct ActionMenu: ConsoleDialog {
             return action.needsSelection && action != .follow && action != .markRange
         }
         let actions = own.filter { $0.group == .change } + own.filter { $0.group != .change }
-        let name = TextWidth.cutMiddle(target.id.name, 40)
+        let name = target.id.name
         return ActionMenu(title: name.isEmpty ? "Actions" : "Actions on \(name)", actions: actions)
     }
 
@@ -29,6 +29,9 @@ struct ActionMenu: ConsoleDialog {
     }
 
     func handle(_ key: Key, _ state: inout ConsoleState) -> [Effect] {
+        // An action without a key is shown with its command, which begins with the key of the prompt.
+        let chosen = key == .enter ? actions[cursor] : state.settings.keys.action(for: key, among: actions + [.command])
+        if let chosen { return state.closeDialog { $0.perform(chosen) } }
         let place: Int? =
             switch key {
             case .pageUp: max(0, cursor - 10)
@@ -41,8 +44,6 @@ struct ActionMenu: ConsoleDialog {
             state.dialog = ActionMenu(title: title, actions: actions, cursor: place)
         } else if key.closesMenu {
             state.closeDialog()
-        } else if let action = key == .enter ? actions[cursor] : state.settings.keys.action(for: key, among: actions) {
-            return state.closeDialog { $0.perform(action) }
         }
         return []
     }
@@ -50,6 +51,8 @@ struct ActionMenu: ConsoleDialog {
     func draw(_ state: ConsoleState, _ canvas: inout Canvas) {
         let keys = actions.map { action in
             let key = state.keyName(of: action)
+            // In a menu, Enter runs the line that has the focus.
+            if key == Key.enter.shortName { return "" }
             // The key of a tab does not say which panel it opens.
             let isTab = PanelID.allCases.contains { $0.name == action.name } && !key.hasPrefix(":")
             return isTab ? "\(key) \(action.name)" : key

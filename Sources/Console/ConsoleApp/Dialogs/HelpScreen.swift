@@ -118,6 +118,7 @@ struct HelpScreen: ConsoleDialog {
         for group in [Action.Group.list, .move, .view, .change, .console] {
             sections.append((group.rawValue, items(common.filter { $0.group == group })))
         }
+        sections.append(("On the screen", terms(state.panel.type.legend.map { ($0.part, $0.meaning) })))
         if let listing {
             sections.append(("Columns", terms(listing.columns.map { ($0.title, $0.meaning) })))
             sections.append(("Filter", terms(listing.filterHelp.map { ($0.form, $0.meaning) })))

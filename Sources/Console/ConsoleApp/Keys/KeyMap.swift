@@ -8,6 +8,23 @@ package struct KeyMap: Sendable {
 
     package static let standard = KeyMap(bindings: [:])
 
+    /// The actions whose standard keys changed in version 0.4. A key file that was valid before may use the new ones.
+    private static let movedActions: Set = [
+        "change-reading", "diff-broker", "diff-file", "export-definitions", "fix", "fold", "group-by",
+        "import-definitions", "probe", "route", "run-drill", "run-drill-here", "set-topic-permission", "show-drill",
+        "tree", "upgrade-fix", "upgrade-to", "user-permissions",
+    ]
+
+    /// An action whose standard key has changed gives that key up wherever the user has bound it.
+    init(bindings own: [Action: [Key]]) {
+        var bindings = own
+        for action in Action.all where own[action] == nil && Self.movedActions.contains(action.name) {
+            let taken = own.filter { $0.key.places.contains(where: action.places.contains) }.values.joined()
+            bindings[action] = action.defaultKeys.filter { !taken.contains($0) }
+        }
+        self.bindings = bindings
+    }
+
     func keys(of action: Action) -> [Key] { bindings[action] ?? action.defaultKeys }
 
     /// The first of some actions that has a key.

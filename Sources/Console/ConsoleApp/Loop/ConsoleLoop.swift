@@ -150,7 +150,7 @@ private final class OpenBroker {
 
     func appear(after other: OpenBroker) {
         session.client.send(.rest(false))
-        update(.resize(session.screen.size))
+        update(.resize(other.state.size))
         for effect in state.appear(after: other.state) { session.run(effect, &state) }
         update(.tick)
     }

@@ -66,7 +66,8 @@ extension ConsoleRunner {
 
 /// Carries out the effects of one broker's state, on that broker.
 struct Session {
-    let screen: Screen
+    /// Nil for an ``UnattendedConsole``, which gets no input and so has no effects on a terminal.
+    let screen: Screen?
     let broker: ConsoleBroker
     let client: PollingClient
     let mailbox: Mailbox<ConsoleEvent>
@@ -91,12 +92,12 @@ struct Session {
     /// The preferences as they were last saved; nil while they have not changed since.
     var savedPreferences: Preferences?
 
-    private var terminalSession: TerminalSession { TerminalSession(screen: screen, mailbox: mailbox) }
+    private var terminalSession: TerminalSession? { screen.map { TerminalSession(screen: $0, mailbox: mailbox) } }
 
     /// Handles an input. Returns how the console ends; nil if it goes on.
     mutating func handle(_ event: InputEvent, _ state: inout ConsoleState) -> ConsoleRunner.End? {
         if case .terminate(let signal) = event { return .signal(signal) }
-        update(&state, terminalSession.event(for: event))
+        if let terminalSession { update(&state, terminalSession.event(for: event)) }
         return hasQuit ? .quit : nil
     }
 
@@ -146,11 +147,12 @@ struct Session {
         case .stop(let job): jobs[job]?.cancel()
         case .request(let request): request.base.send(services)
         case .edit(let text, let isJSON):
+            guard let screen else { return }
             let result = screen.lend { Editor.edit(text, isJSON: isJSON) }
             // Before any other event, which would find the browser idle.
             update(&state, .edited(result))
             mailbox.post(.resize(screen.size))
-        case .copy, .export, .save, .redraw, .suspend: terminalSession.run(effect)
+        case .copy, .export, .save, .redraw, .suspend: terminalSession?.run(effect)
         case .openContext(let ticket, let name, let login): openContext(name, login: login, ticket)
         case .showContext(let name): wantedContext = name
         case .notify(let notice): notify(notice)

@@ -18,12 +18,41 @@ package struct Snapshot: Sendable {
     /// - Throws: An `EncodingError` if a figure is no finite number.
     package func json() throws -> String { try SnapshotDocument(state).printableJSON() }
 
-    /// A list as a plain table with all its rows and whole names; nil for a panel that is no list. The pages that the panel has not
-    /// loaded are read from `endpoint`.
-    /// - Returns: The lines, and what is missing if the list is not complete.
-    package func table(from endpoint: any Inspecting) async throws(EndpointError) -> (lines: [String], gap: String?)? {
-        guard state.panel.listing != nil else { return nil }
-        var (state, vhost) = (state, state.pageRequest.vhost)
+    /// Whether the panel is a list, so that it has a ``table``.
+    package var isList: Bool { state.panel.listing != nil }
+
+    /// The rows of a list as a plain table, with whole names.
+    package var table: [String] { state.table(of: state.list).plainLines(state.list.rows) }
+
+    /// What the list lacks; nil if it is complete.
+    package var gap: String? {
+        guard let scope = state.panel.listing?.scope(state), !scope.isWhole else {
+            return state.monitor.hidden(from: state.panel)
+        }
+        return "only \(state.panel.count(scope.loaded, of: scope.total)) are listed"
+    }
+
+    /// The snapshot of the Queues panel with only the queues that pass a filter, as it is typed after `/`.
+    ///
+    /// - Throws: ``InvalidFilter``.
+    package func keepingQueues(matching filter: String) throws(InvalidFilter) -> Snapshot {
+        var state = state
+        state.queues.filter = filter
+        state.updateList(of: .queues)
+        if let error = state.queues.filterError { throw InvalidFilter(description: error) }
+        let queues = state.queues.rows.compactMap(\.queue)
+        state.monitor.queues = state.monitor.queues.map { _ in Page(whole: queues) }
+        return Snapshot(state: state, text: state.render().text)
+    }
+
+    package struct InvalidFilter: Error, CustomStringConvertible {
+        package let description: String
+    }
+
+    /// The same snapshot with the pages of its list that the panel has not loaded, which are read from `endpoint`.
+    package func withAllPages(from endpoint: any Inspecting) async throws(EndpointError) -> Snapshot {
+        var state = state
+        let vhost = state.pageRequest.vhost
         func complete<Item>(_ sample: Sample<Page<Item>>, _ read: (Int) async throws(EndpointError) -> Page<Item>)
             async throws(EndpointError) -> Sample<Page<Item>>
         {
@@ -66,21 +95,18 @@ package struct Snapshot: Sendable {
         default: break
         }
         state.updateList(of: state.panel)
-        let cut = state.panel.listing?.scope(state).flatMap {
-            $0.isWhole ? nil : "only \(state.panel.count($0.loaded, of: $0.total)) are listed"
-        }
-        return (state.table(of: state.list).plainLines(state.list.rows), cut ?? state.monitor.hidden(from: state.panel))
+        return Snapshot(state: state, text: text)
     }
 
-    /// Asks the endpoints and draws a panel at a size. The first endpoint that answers is used. With `watching` they
-    /// are asked for so long, so that the panel has a history. Unless it `diagnoses`, the header counts no problems.
+    /// Asks the endpoints and draws a panel at a size. The first endpoint that answers is used.
+    /// Unless it `diagnoses`, the header counts no problems.
     ///
     /// Throws the endpoint's error if none answers, or if it refuses the user or the data that the panel is about.
     /// Throws ``EndpointError/timedOut(_:after:)`` if the answers do not come in time. If other data is refused, the
     /// text shows that.
     package static func capture(
         from endpoints: [PollingClient.Endpoint], settings: ConsoleSettings, size: Size,
-        panel: PanelID = .queues, watching: Duration = .zero, diagnoses: Bool = true, timeout: Duration = defaultTimeout
+        panel: PanelID = .queues, diagnoses: Bool = true, timeout: Duration = defaultTimeout
     ) async throws(EndpointError) -> Snapshot {
         let (states, publish) = AsyncStream.makeStream(of: MonitorState.self)
         let visible = panel.resources
@@ -95,7 +121,7 @@ package struct Snapshot: Sendable {
         let polling = Task { await client.run() }
         let clock = Task {
             // If this task is cancelled, the answers have arrived: there is nothing to end.
-            guard (try? await Task.sleep(for: watching + timeout)) != nil else { return }
+            guard (try? await Task.sleep(for: timeout)) != nil else { return }
             publish.finish()
         }
         defer {
@@ -111,7 +137,7 @@ package struct Snapshot: Sendable {
             let hasVerdict =
                 !diagnoses || state.problems.hasLooked
                 || client.now - start >= timeout / 3 && !state.problems.notChecked.contains(.notRead)
-            if state.isComplete(for: visible), hasVerdict, client.now - start >= watching {
+            if state.isComplete(for: visible), hasVerdict {
                 let snapshot = Snapshot(of: state, settings: settings, size: size, panel: panel)
                 if let error = panel.type.refusal(snapshot.state) { throw error }
                 return snapshot

@@ -15,7 +15,7 @@ extension ConsoleState {
 
     /// Sends the change of a filled form, after a question if it has side effects.
     fileprivate mutating func submit(_ mutation: Mutation, of form: Form) -> [Effect] {
-        let isChecked = SideEffects.areRuledOut(for: mutation.changes) || hasPreviewed(mutation)
+        let isChecked = SideEffects.areRuledOut(for: mutation.changes) || hasPreviewed(mutation, in: form)
         let effects = isChecked ? send(mutation) : confirm(mutation, followsForm: true)
         // Without effects the console itself has refused, for example because its lock has closed.
         sentForm = SentForm(form: form.refused(effects.isEmpty ? status?.text : nil, at: now), mutation: mutation)

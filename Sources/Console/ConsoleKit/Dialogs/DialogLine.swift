@@ -150,7 +150,9 @@ extension Canvas {
     package mutating func putDialog(_ title: String, _ lines: [DialogLine], badge: DialogBadge? = nil, page: Int? = nil)
     {
         let inner = min(max(lines.map(\.width).max() ?? 0, TextWidth.of(title) + 4, 32), size.columns - 6)
-        let lines = lines.flatMap { $0.wrapped(width: inner) }
+        // A title that the border would cut is repeated inside, because it may have a name.
+        let wholeTitle: [DialogLine] = TextWidth.of(title) > inner - 2 ? [.text(title, .title)] : []
+        let lines = (wholeTitle + lines).flatMap { $0.wrapped(width: inner) }
         let height = min(lines.count + 2, size.rows - 2)
         let area = Rect(
             column: (size.columns - inner - 4) / 2, row: max(1, (size.rows - height) / 2), columns: inner + 4,

@@ -4,6 +4,14 @@ package enum ChartUnit {
 
     private var isBytes: Bool { self == .bytes || self == .bytesPerSecond }
     var isRate: Bool { self == .perSecond || self == .bytesPerSecond }
+    /// The smallest change that is worth a trend: ten messages, or half a message a second.
+    private var minChange: Double { isRate ? 0.5 : 10 }
+    /// The least distance between the edges of a scale, so that a small change looks small.
+    var minRange: Double { self == .count ? 2 * minChange : 1 }
+
+    /// Whether some values have changed by more than the usual coming and going.
+    package func isWorthTrend(_ values: [Double?]) -> Bool { values.range >= minChange }
+
     private var suffix: String { isRate ? "/s" : "" }
 
     /// A value with its unit: "1816/s", "212M"; "–" for nil.

@@ -5,16 +5,41 @@ package struct LineChart {
     /// The bit of each dot in a braille pattern, by column and by row from the top (Unicode, block U+2800).
     private static let dots: [[UInt32]] = [[0x01, 0x02, 0x04, 0x40], [0x08, 0x10, 0x20, 0x80]]
 
+    /// A spike is this many times as high as the usual values, and lasts at most one part in ``spikeShare``.
+    private static let spikeFactor = 3.0
+    private static let spikeShare = 5
+    /// Without its spike, a chart is this many times as high as its usual values.
+    private static let headroom = 2.0
+
     private let lines: [(values: [Double?], role: ThemeRole)]
     /// The values at the lower and the upper edge.
     package let scale: ClosedRange<Double>
+    /// Whether a spike reaches beyond the upper edge.
+    let cutsSpike: Bool
 
-    /// Each line has two values for each column, the newest last. A rate is drawn `fromZero`; a backlog in its own range.
-    package init(_ lines: [(values: [Double?], role: ThemeRole)], fromZero: Bool) {
+    /// Each line has two values for each column, the newest last. A rate is drawn `fromZero`; a backlog in its own range,
+    /// which is at least `minRange` wide.
+    package init(_ lines: [(values: [Double?], role: ThemeRole)], fromZero: Bool, minRange: Double = 1) {
         self.lines = lines.map { ($0.values.map { $0.flatMap { $0.isFinite ? min(max($0, 0), 1e15) : nil } }, $0.role) }
-        let known = self.lines.flatMap(\.values).compactMap { $0 }
-        let low = fromZero ? 0 : (known.min() ?? 0).rounded(.down)
-        scale = low...(fromZero ? FilledChart.roundTop(of: known) : max(low + 1, (known.max() ?? 0).rounded(.up)))
+        let known = self.lines.map { $0.values.compactMap { $0 } }
+        let low = fromZero ? 0 : (known.joined().min() ?? 0).rounded(.down)
+        let high = known.map { Self.peakWithoutOldSpike(of: $0, above: low) }.max() ?? 0
+        let top = fromZero ? FilledChart.roundTop(of: [high]) : max(low + minRange, high.rounded(.up))
+        scale = low...top
+        cutsSpike = known.joined().contains { $0 > top }
+    }
+
+    /// The highest value, not counting a single short spike that is over and would flatten all the others.
+    private static func peakWithoutOldSpike(of values: [Double], above base: Double) -> Double {
+        guard let peak = values.max() else { return 0 }
+        let part = max(1, values.count / spikeShare)
+        let usual = values.sorted()[max(0, values.count - part - 1)]
+        let threshold = base + (usual - base) * spikeFactor
+        let spike = values.indices.filter { values[$0] > threshold }
+        guard usual > base, let first = spike.first, let last = spike.last else { return peak }
+        let isSingle = last - first < part
+        let isOld = last < values.count - part
+        return isSingle && isOld ? min(peak, base + (usual - base) * headroom) : peak
     }
 
     /// Where lines meet, the first one gives the colour.
@@ -50,20 +75,25 @@ package struct LineChart {
 }
 
 extension Canvas {
-    /// Draws the trend of a figure in one row, on its own scale. A figure that has not changed has none.
+    /// Draws the trend of a figure in one row, on its own scale, if something worth seeing has happened.
     /// `values` gives a number of values, the oldest first.
     package mutating func putTrend(
-        _ values: (Int) -> [Double?], _ role: ThemeRole, fromZero: Bool = false, in area: Rect,
+        _ values: (Int) -> [Double?], _ role: ThemeRole, unit: ChartUnit = .count, in area: Rect,
         on background: ThemeRole? = nil
     ) {
         let values = values(max(0, area.columns) * 2)
-        if !values.isConstant { LineChart([(values, role)], fromZero: fromZero).draw(in: area, on: background, &self) }
+        guard unit.isWorthTrend(values) else { return }
+        LineChart([(values, role)], fromZero: unit.isRate, minRange: unit.minRange)
+            .draw(in: area, on: background, &self)
     }
 }
 
 extension [Double?] {
-    var isConstant: Bool {
+    /// The difference between the highest and the lowest value.
+    var range: Double {
         let known = compactMap { $0 }
-        return (known.max() ?? 0) - (known.min() ?? 0) < 1e-6
+        return (known.max() ?? 0) - (known.min() ?? 0)
     }
+
+    var isConstant: Bool { range < 1e-6 }
 }

@@ -27,33 +27,3 @@ extension Sequence {
     /// The columns of the widest text.
     package func widest(_ text: (Element) -> String) -> Int { map { TextWidth.of(text($0)) }.max() ?? 0 }
 }
-
-extension TextWidth {
-    /// Cuts names to a width so that two different names never look the same. Names that would are shown from where they differ.
-    package static func cutDistinct(
-        _ names: [String], _ width: Int, cut: (String, Int) -> String = { cutMiddle($0, $1) }
-    ) -> [String] {
-        var shown = names.map { cut($0, width) }
-        guard width > 2, shown != names else { return shown }
-        func alike() -> [[Int]] {
-            Dictionary(grouping: names.indices) { shown[$0] }.values.filter { Set($0.map { names[$0] }).count > 1 }
-        }
-        for _ in 0..<3 {
-            for group in alike() {
-                let first = names[group[0]]
-                let common = group.map { zip(first, names[$0]).prefix { $0 == $1 }.count }.min() ?? 0
-                // A few letters before the difference make it readable.
-                let start = max(0, common - (width - 2) / 3)
-                for place in group {
-                    shown[place] = cutEnd((start == 0 ? "" : "…") + names[place].dropFirst(start), width)
-                }
-            }
-        }
-        // Names that differ in several places, in a narrow column: their rows number them.
-        for place in alike().joined() {
-            let mark = "~\(place + 1)"
-            shown[place] = cutEnd(shown[place], max(0, width - mark.count)) + mark
-        }
-        return shown
-    }
-}

@@ -74,17 +74,18 @@ package struct Plot {
             canvas.put(line.name, line.role, column: area.column, row: row)
             canvas.put(unit.figure(line.latest), .text, endingAt: end, row: row)
             canvas.putTrend(
-                line.values, line.role, fromZero: unit.isRate,
+                line.values, line.role, unit: unit,
                 in: Rect(column: end + 1, row: row, columns: area.endColumn - end - 1, rows: 1))
         }
     }
 
     private func chart(columns: Int) -> LineChart {
-        LineChart(lines.map { ($0.values(max(0, columns) * 2), $0.role) }, fromZero: unit.isRate)
+        LineChart(
+            lines.map { ($0.values(max(0, columns) * 2), $0.role) }, fromZero: unit.isRate, minRange: unit.minRange)
     }
 
     private func labels(of chart: LineChart) -> [String] {
-        [chart.scale.upperBound, chart.scale.lowerBound].map(unit.label)
+        [unit.label(chart.scale.upperBound) + (chart.cutsSpike ? "+" : ""), unit.label(chart.scale.lowerBound)]
     }
 }
 

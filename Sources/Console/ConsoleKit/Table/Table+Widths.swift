@@ -4,6 +4,9 @@ import WarrenTerminal
 /// to further columns, and last to texts that would be cut.
 extension Table {
     private static var standardWidth: Int { 80 }
+    /// From this width on, the columns up to ``mainPriority`` are kept even if a name must be cut for them.
+    private static var narrowWidth: Int { 70 }
+    private static var mainPriority: Int { 1 }
     /// A text does not push other columns out for more than this width.
     private static var maxTextWidth: Int { 32 }
     /// Nor does the name of a queue for more than this.
@@ -16,8 +19,17 @@ extension Table {
 
     func longest(_ index: Int) -> Int { longestCells.indices.contains(index) ? longestCells[index] : 0 }
 
-    /// Where the columns stand at a width.
+    /// Where the columns stand at a width. A name is not cut for the sake of an empty column.
     package func layout(width: Int) -> TableLayout {
+        let layout = layoutOfAllColumns(width: width)
+        let cutsName = layout.places.contains { columns[$0.index].isName && $0.width < longest($0.index) }
+        guard cutsName, !showsAllColumns, layout.places.contains(where: { isEmpty($0.index) }) else { return layout }
+        var table = self
+        table.omitted = Set(columns.indices.filter(isEmpty))
+        return table.layoutOfAllColumns(width: width)
+    }
+
+    private func layoutOfAllColumns(width: Int) -> TableLayout {
         let order = order
         var widths = widthsWithWords(width: width)
         makeRoomForWholeTitles(&widths, width: width)
@@ -75,7 +87,10 @@ extension Table {
         if let name = order.firstIndex(where: { columns[$0].isName }) {
             var room = max(least[name] + spare(least, essential, width: narrow), isWide ? width / 2 - 20 : 0)
             if columns[order[name]].layout.keepsWhole {
-                let indispensable = order.indices.filter { $0 != name && columns[order[$0]].layout.priority == 0 }
+                let lastKept = width < Self.narrowWidth ? 0 : Self.mainPriority
+                let indispensable = order.indices.filter {
+                    $0 != name && columns[order[$0]].layout.priority <= lastKept
+                }
                 room = max(room, min(Self.maxNameWidth, spare(widths, indispensable, width: width) - 1))
             }
             widths[name] = max(least[name], min(longest(order[name]), room))

@@ -17,6 +17,9 @@ package struct Table<Item> {
     /// Makes a text fit a width before the table has to cut it.
     package var shorten: (String, _ width: Int) -> String = { text, _ in text }
 
+    /// The columns that are left out to make room for the name.
+    var omitted: Set<Int> = []
+
     package init(_ columns: [Column<Item>], longestCells: [Int]) {
         (self.columns, self.longestCells) = (columns, longestCells)
     }
@@ -26,8 +29,11 @@ package struct Table<Item> {
         let all =
             columns.indices.filter { columns[$0].leads }
             + (chosen ?? Array(columns.indices)).filter { !columns[$0].leads }
-        return all.filter { !columns[$0].layout.hidesIfEmpty || longest($0) > 0 }
+        return all.filter { !omitted.contains($0) }.filter { !columns[$0].layout.hidesIfEmpty || longest($0) > 0 }
     }
+
+    /// Whether a column of texts has none in any row.
+    func isEmpty(_ index: Int) -> Bool { columns[index].holdsText && !columns[index].isName && longest(index) == 0 }
 
     /// The width of the longest text in each column; 0 for figures, whose width is known. Makes every cell with a
     /// text, so measure once for new items, not for each frame.

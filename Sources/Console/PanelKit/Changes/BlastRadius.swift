@@ -61,7 +61,7 @@ package struct BlastRadius: Sendable {
     package var isHarmless: Bool { effects.isHarmless && warnings.isEmpty && !needsTypedName }
 
     /// Whether the change and its side effects destroy many messages; nil if the broker does not provide the number.
-    var losesManyMessages: Bool? {
+    package var losesManyMessages: Bool? {
         lostMessages.map { [$0, effects.lostMessages].saturatedSum > Self.typedNameLimit }
     }
 }

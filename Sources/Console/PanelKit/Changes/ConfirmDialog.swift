@@ -67,6 +67,9 @@ package struct ConfirmDialog: Sendable {
         return mutation.options.filter { radius.allowsOptions || !$0.isCondition }
     }
 
+    /// The index of the first switch that is no condition, such as "keep a copy". Space reaches it from the buttons, because Tab comes to them first.
+    package var copyOption: Int? { stops.contains(.name) ? nil : options.firstIndex { !$0.isCondition } }
+
     /// The change to send, with the way to undo it.
     package var confirmed: Mutation {
         if case .known(let radius) = lookup { mutation.confirmed(after: radius) } else { mutation }
@@ -160,6 +163,10 @@ package struct ConfirmDialog: Sendable {
             focus = .name
             typedName.handle(key)
         case (.right, .cancel), (.left, .confirm): move(focus == .cancel ? 1 : -1)
+        case (" ", .cancel), (" ", .confirm):
+            guard let index = copyOption else { break }
+            focus = .option(index)
+            return press(key, at: now)
         case (" ", .option(let index)), (.enter, .option(let index)):
             guard options.indices.contains(index) else { break }
             let option = options[index]

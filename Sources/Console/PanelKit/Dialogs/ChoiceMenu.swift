@@ -5,6 +5,7 @@ package struct ChoiceMenu: PanelDialog {
     package let verb: String
     /// The key that has opened the menu. It moves to the next line.
     package let key: Key
+    /// A mark that is the name of a key chooses its line.
     package let choices: [(mark: String, text: String)]
     package var cursor: Int
     package let choose: @Sendable (_ place: Int, any PanelContext) -> [PanelEffect]
@@ -20,7 +21,10 @@ package struct ChoiceMenu: PanelDialog {
     package var hints: [KeyHint] { [("↑↓", "choose"), ("enter", verb), ("esc", "cancel")] }
 
     package func handle(_ key: Key, _ state: any PanelContext) -> [PanelEffect] {
-        if key == .enter || key.closesMenu { return [.dialog(nil)] + (key == .enter ? choose(cursor, state) : []) }
+        if key.closesMenu { return [.dialog(nil)] }
+        if let place = key == .enter ? cursor : choices.firstIndex(where: { $0.mark == key.shortName }) {
+            return [.dialog(nil)] + choose(place, state)
+        }
         var next = self
         next.cursor = (key == self.key ? .down : key).move(cursor, inMenuOf: choices.count) ?? cursor
         return [.dialog(next)]

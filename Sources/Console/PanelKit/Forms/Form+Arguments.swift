@@ -33,10 +33,19 @@ extension Form {
         return arguments
     }
 
+    /// Throws unless the field of the file names one. In a shell, `-` would be standard input or output.
+    package static func checkFile(in fields: [Field]) throws(Problem) {
+        let name = fields[.file].text
+        if name.isEmpty { throw Problem(.file, "enter the name of a file") }
+        if name == "-" {
+            throw Problem(.file, "the console cannot use standard input or output; enter the name of a file")
+        }
+    }
+
     /// Arguments as they are typed, in the order of their names. ``arguments(_:field:known:)`` reads them back.
     package static func text(of arguments: [String: JSONValue]) -> String {
         arguments.sorted { $0.key < $1.key }.map { name, value in
-            if case .string(let text) = value, Field.holds(text), !text.contains(" "),
+            if case .string(let text) = value, Field.holds(text), !text.isEmpty, !text.contains(" "),
                 self.value(text, isText: false) == value
             {
                 return "\(name)=\(text)"

@@ -6,7 +6,7 @@ extension Form {
             case .choice, .flag: [("space", "change")]
             default: focused?.names == nil ? [] : [("→", "complete")]
             }
-        let enter = focus == cancel ? "cancel" : focused == nil ? verb : "go to \(verb)"
+        let enter = focus == cancel ? "cancel" : verb
         return [("esc", "cancel"), ("tab", "next"), ("enter", enter)] + edit
     }
 

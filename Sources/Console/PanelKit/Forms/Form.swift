@@ -118,12 +118,8 @@ package struct Form: Sendable {
         wasTried = true
         do throws(Problem) {
             let sequel = try make(fields)
-            // Enter in a field moves to the button; a second Enter sends.
-            guard focus == submit else {
-                focus = submit
-                return .stays
-            }
-            return now - openedAt >= .confirmDelay ? .done(sequel) : .stays
+            guard now - openedAt >= .confirmDelay else { return .stays }
+            return .done(sequel)
         } catch {
             focus = fields.firstIndex { $0.key == error.field } ?? 0
             return .stays

@@ -125,18 +125,23 @@ package struct DefinitionsSource: Hashable, Sendable {
         return DefinitionsSource(name: path, definitions: definitions)
     }
 
+    /// The contents of a definitions file.
+    package func json() throws -> String {
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
+        return String(decoding: try encoder.encode(definitions), as: UTF8.self)
+    }
+
     /// Writes a new file that only its owner can read. Throws `EndpointError.notBegun` if the file exists.
     package func write(file path: String) throws(EndpointError) {
         func failure(_ reason: String) -> EndpointError { .notBegun("the export", reason: "\(path) \(reason)") }
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
         let descriptor = open(Self.expanded(path), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else {
             throw failure(errno == EEXIST ? "already exists; use another name" : "cannot be created: \(Self.lastError)")
         }
         do {
             let file = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
-            try file.write(contentsOf: try encoder.encode(definitions) + [UInt8(ascii: "\n")])
+            try file.write(contentsOf: Data((try json() + "\n").utf8))
             try file.synchronize()
         } catch {
             // A part of a file must not be taken for a backup.

@@ -146,7 +146,11 @@ struct Demand: Equatable, Sendable {
             return listPace(broker, atMostEvery: PollingLimits.minListedCountsInterval)
         case .queues, .exchanges, .connections, .channels: return listPace(broker)
         case .wiring: return listPace(broker, atMostEvery: PollingLimits.wiringInterval)
-        case .declared(let key): return listPace(broker, atMostEvery: key.minInterval)
+        case .declared(let key):
+            // Its answer takes long to compute, also in this process.
+            var pace = listPace(broker)
+            pace.interval = max(pace.interval, key.minInterval)
+            return pace
         case .timeline:
             // People watch it live, so it does not follow their interval.
             return Pace(

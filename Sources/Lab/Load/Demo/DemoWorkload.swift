@@ -84,7 +84,7 @@ package struct DemoWorkload: Sendable {
     package func run() async { await run(until: nil, draining: .zero) }
 
     /// Runs until `end` returns. Then it stops publishing and waits for undelivered messages, at most for `draining`.
-    func run(until end: (@Sendable () async -> Void)?, draining: Duration) async {
+    package func run(until end: (@Sendable () async -> Void)?, draining: Duration) async {
         let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
         let topology = DemoTopology(uris: uris, group: group)
         await topology.declareAll()
@@ -195,7 +195,10 @@ package struct DemoWorkload: Sendable {
 
     private func drain(for span: Duration) async {
         let end = ContinuousClock.now + span
-        while ledger.awaited > 0, ContinuousClock.now < end { try? await Task.sleep(for: .milliseconds(20)) }
+        // A message that counts as lost may only be late.
+        while ledger.awaited + ledger.counts.lost > 0, ContinuousClock.now < end, !Task.isCancelled {
+            try? await Task.sleep(for: .milliseconds(20))
+        }
         ledger.close()
     }
 }

@@ -2,24 +2,24 @@ import WarrenChanges
 
 extension Action {
     static let exportDefinitions = Action(
-        name: "export-definitions", defaultKeys: ["d"], label: "export",
+        name: "export-definitions", defaultKeys: [.control("e")], label: "export",
         description: "export the definitions to a new file",
         group: .console, needs: [.tag(.administrator)], footerRank: 4,
         run: { state in [.form(.exportDefinitions(state))] })
 
     static let compareWithFile = Action(
-        name: "diff-file", defaultKeys: ["f"], label: "file", description: "compare with a file, to import from it",
+        name: "diff-file", defaultKeys: ["O"], label: "file", description: "compare with a file, to import from it",
         group: .view, needs: [.tag(.administrator)], footerRank: 3,
         run: { state in [.form(.compareWithFile(state))] })
 
     static let compareWithBroker = Action(
-        name: "diff-broker", defaultKeys: ["b"], label: "broker",
+        name: "diff-broker", defaultKeys: ["n"], label: "broker",
         description: "compare with another broker, to import from it",
         group: .view, needs: [.tag(.administrator)], footerRank: 3,
         run: { state in [.form(.compareWithBroker(state))] })
 
     static let importDefinitions = Action(
-        name: "import-definitions", defaultKeys: ["i"], label: "import",
+        name: "import-definitions", defaultKeys: ["A"], label: "import",
         description: "import all rows marked 'add' or 'change'",
         group: .change, isDangerous: true, needs: [.tag(.administrator), .differences], footerRank: 2,
         run: { state in
@@ -164,7 +164,7 @@ extension Form {
             fields: [.suggestion(.file, "definitions.json").hint("a new file; existing files are kept"), scope(state)],
             at: state.now
         ) { fields throws(Problem) in
-            if fields[.file].text.isEmpty { throw Problem(.file, "a file is required") }
+            try checkFile(in: fields)
             return .exportDefinitions(to: fields[.file].text, vhost: fields[.vhost].filled)
         }
     }
@@ -176,8 +176,8 @@ extension Form {
             at: state.now
         ) {
             fields throws(Problem) in
+            try checkFile(in: fields)
             let path = fields[.file].text
-            if path.isEmpty { throw Problem(.file, "a file is required") }
             return .compare(
                 with: path, vhost: fields[.vhost].filled, takesPasswords: fields[.passwords].isOn,
                 stripsMirroring: fields[.stripMirroring].isOn

@@ -21,7 +21,7 @@ extension Action {
         })
 
     static let setTopicPermission = Action(
-        name: "set-topic-permission", defaultKeys: ["t"], label: "topic",
+        name: "set-topic-permission", defaultKeys: ["#"], label: "topic",
         description: "limit the user's routing keys on a topic exchange",
         group: .change, isDangerous: true, needsSelection: true, needs: [.tag(.administrator), .topicPermissions],
         footerRank: 4,

@@ -16,7 +16,7 @@ extension Action {
         })
 
     static let userPermissions = Action(
-        name: "user-permissions", defaultKeys: ["p"], label: "permissions",
+        name: "user-permissions", defaultKeys: ["@"], label: "permissions",
         description: "show the user's row in the permissions matrix",
         group: .view, needsSelection: true, needs: [.tag(.administrator)], footerRank: 3,
         run: { state in state.act(on: state.targetUser) { [.reveal(.permission(user: $0.name, vhost: ""))] } })

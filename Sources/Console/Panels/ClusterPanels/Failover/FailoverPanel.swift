@@ -5,6 +5,7 @@ package struct FailoverPanel: BackgroundPanel {
     package static let title = PanelTitle(tab: "Failover", key: "7", summary: "what happens when a node fails")
     package static let polls: Set<Resource> = [.overview, .nodes, .faults, .timeline, .leadership]
     package static let noTarget = "no queue is selected"
+    package static let legend: [(part: String, meaning: String)] = [("Confirms", "each queue has its own scale")]
     package static let actions = PanelActions(both: [
         .nextPane, .previousPane, .faultMenu, .restartNode, .watch, .probe,
     ])

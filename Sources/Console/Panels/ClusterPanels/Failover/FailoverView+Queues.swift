@@ -26,7 +26,7 @@ extension FailoverView {
         }
         let start = layout.timelineBox == nil ? 0 : 2
         let pen = start + canvas.put(" \(TextWidth.cutEnd(text, columns - 6)) ", .header, column: start, row: row)
-        let note = hidden > 0 ? " \(hidden) not shown " : measures ? " each at its own scale " : ""
+        let note = hidden > 0 ? " \(hidden) not shown " : ""
         if pen + TextWidth.of(note) + 2 < columns { canvas.put(note, .dim, endingAt: columns - 2, row: row) }
     }
 

@@ -16,7 +16,7 @@ extension Action {
         })
 
     package static let probe = Action(
-        name: "probe", defaultKeys: ["p"], label: "probe",
+        name: "probe", defaultKeys: ["P"], label: "probe",
         description: "start or stop measuring confirms through each node",
         group: .change, isDangerous: true, needs: [.probe], footerRank: 4,
         run: { state in

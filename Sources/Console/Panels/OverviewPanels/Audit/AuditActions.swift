@@ -3,14 +3,14 @@ import WarrenChanges
 
 extension Action {
     static let fix = Action(
-        name: "fix", defaultKeys: ["f"], label: "fix", description: "apply the change that prevents this loss",
+        name: "fix", defaultKeys: ["r"], label: "fix", description: "apply the change that prevents this loss",
         group: .change, isDangerous: true, needsSelection: true, needs: [.selectedFinding, .changeByKey], footerRank: 2,
         run: { state in
             state.act(on: state.targetFinding) { [.confirm($0.changes == [.spreadLeaders] ? .rebalance : .fix($0))] }
         })
 
     static let showDrill = Action(
-        name: "show-drill", defaultKeys: ["d"], label: "drill", description: "open the drill that shows this loss",
+        name: "show-drill", defaultKeys: ["D"], label: "drill", description: "open the drill that shows this loss",
         group: .view, needsSelection: true, needs: [.selectedFinding], footerRank: 3,
         run: { state in state.act(on: state.targetFinding) { [.open(.drill($0.rule.drill))] } })
 }

@@ -30,12 +30,22 @@ struct AuditResults: Sendable {
     /// So many findings of one rule are listed, and so many safe queues. The rows are made anew every second.
     static let maxOfAKind = 200
 
-    /// It reads every queue and binding, which takes RabbitMQ seconds for 10,000.
+    /// The overview audits a broker by itself only up to this number of queues.
+    private static let maxQueuesUnasked = 1_000
+
+    /// It reads every queue and binding, which takes RabbitMQ seconds for 10,000. The monitor then asks less often.
     static let list = PolledList<AuditResults>(
-        "audit", minInterval: .seconds(30), rowCount: { $0.page.itemCount },
+        "audit", rowCount: { $0.page.itemCount },
         fetch: { endpoint, vhost throws(EndpointError) in
             AuditResults(AuditReport(try await BrokerSnapshot.read(endpoint, vhost: vhost)))
         })
+
+    /// The number of critical findings, for the overview; nil on a broker that is too large to audit without being asked.
+    static let risks = PolledList<Int?>("audit risks", minInterval: .seconds(30)) {
+        endpoint, vhost throws(EndpointError) in
+        guard try await endpoint.overview().objectTotals.queues ?? .max <= maxQueuesUnasked else { return nil }
+        return AuditReport(try await BrokerSnapshot.read(endpoint, vhost: vhost)).criticalCount
+    }
 
     let report: AuditReport
     let page: Page<Item>
@@ -71,5 +81,21 @@ extension PanelContext {
     /// The row of the audit that a reference names.
     func auditItem(_ ref: ObjectRef?) -> AuditResults.Item? {
         monitor[AuditResults.list].value?.page.items.first { $0.ref == ref }
+    }
+}
+
+extension AuditReport {
+    fileprivate var criticalCount: Int { findings.count { $0.severity == .critical } }
+}
+
+extension MonitorState {
+    /// The critical findings of the newest audit, whether the overview or the Audit panel has made it; nil if there is none.
+    var criticalRisks: (count: Int, sampledAt: Duration)? {
+        let own = self[AuditResults.risks]
+        let panel = self[AuditResults.list]
+        let audits = [
+            both(own.value ?? nil, own.sampledAt), both(panel.value?.report.criticalCount, panel.sampledAt),
+        ]
+        return audits.compactMap { $0 }.max { $0.1 < $1.1 }
     }
 }

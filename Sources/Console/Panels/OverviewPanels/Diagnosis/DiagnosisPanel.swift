@@ -65,6 +65,9 @@ private struct ListedProblem: Sendable, Encodable {
     let level, kind, name, vhost, age, words: String
     let role: ThemeRole
 
+    /// The level as the screen names it.
+    var levelWord: String { Problem.Severity(rawValue: level)?.word ?? level }
+
     private enum CodingKeys: CodingKey { case level, kind, name, vhost, words }
 
     static func all(_ state: any PanelContext) -> [ListedProblem] {
@@ -97,9 +100,9 @@ private let problemColumns: [Column<ListedProblem>] = [
     .searched(\.name),
     .name("OBJECT", 21, "the affected object; └ marks an effect of the problem above", \.name).field("name", "its name")
         .keptWhole,
-    .count("SEVERITY", 9, 0, "critical: messages are being lost or the service is down; info: no alarm", \.place)
-        .aligned(right: false).written(\.level).styled(\.role),
-    .field("severity", "critical, warning, info, muted or unknown", text: \.level),
+    .count("SEVERITY", 9, 0, "critical: messages are being lost or the service is down; note: no alarm", \.place)
+        .aligned(right: false).written(\.levelWord).styled(\.role),
+    .field("severity", "critical, warning, note, muted or unknown", text: \.levelWord),
     .text("FOR", 5, 2, "how long it has lasted; > means at least", \.age).aligned(right: true).styled(.dim).from(96),
     .text("WHAT IS WRONG", 20, 0, "the problem in one line", \.words).wider((96, 34), (136, 64), (196, 104))
         .drawn { TextWidth.cutEnd($0.words, $1) },

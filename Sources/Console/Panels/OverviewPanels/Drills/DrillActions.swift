@@ -3,7 +3,7 @@ import WarrenDrillModel
 
 extension Action {
     static let runDrill = Action(
-        name: "run-drill", defaultKeys: ["r"], label: "run",
+        name: "run-drill", defaultKeys: ["D"], label: "run",
         description: "run the drill on a throw-away cluster, which it crashes",
         group: .console, needsSelection: true, needs: [.noRunningDrill], footerRank: 2, naming: .target,
         run: { state in state.act(on: state.targetDrill) { [.send(.runDrills([$0], isHere: false))] } })
@@ -14,7 +14,7 @@ extension Action {
         run: { _ in [.send(.runDrills(Drill.allCases, isHere: false))] })
 
     static let runDrillHere = Action(
-        name: "run-drill-here", defaultKeys: ["b"], label: "run on this broker",
+        name: "run-drill-here", defaultKeys: ["H"], label: "run on this broker",
         description: "run the drill on this broker, without the crashes",
         group: .change, isDangerous: true, needsSelection: true, needs: [.noRunningDrill], footerRank: 3,
         naming: .target,

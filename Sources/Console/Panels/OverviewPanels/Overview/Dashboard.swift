@@ -21,17 +21,18 @@ struct Dashboard: Sendable {
     /// The worst first, then the busiest, then the fullest.
     private(set) var queues: [QueueRow] = [] {
         didSet {
-            (queueTargets, longestName) = (
-                queues.map { .queue($0.id) },
-                queues.filter { $0.purpose != .delay && ($0.queue.messages != 0 || $0.queue.consumers != 0) }.widest(
-                    \.id.name)
-            )
+            queueTargets = queues.map { .queue($0.id) }
+            let inUse = queues.filter { $0.queue.messages != 0 || $0.queue.consumers != 0 }
+            longestName = inUse.widest(\.id.name)
         }
     }
     private(set) var queueTargets: [ObjectRef] = []
-    /// Of the queues that are in use. Retry queues have the longest names, and do not count.
+    /// The first names of that list, to find what a name shares with its neighbours.
+    var queueNames: [String] { queues.prefix(Self.maxNeighbours).map(\.id.name) }
+    /// Of the queues that are in use.
     private(set) var longestName = 0
-    /// The queues whose consumers may hold deliveries: the stuck ones first, then those nearest to their prefetch.
+    /// The queues whose consumers may hold deliveries: the stuck ones first, then those nearest to their prefetch,
+    /// and last those that hold nothing.
     private(set) var unacked: [QueueRow] = []
     /// The exchanges that have traffic or bindings: those that reach no queue first, then the busiest.
     private(set) var routes: [Route] = []
@@ -41,19 +42,21 @@ struct Dashboard: Sendable {
 
     /// The number of samples in a mean.
     private static let meanSamples = 15
+    private static let maxNeighbours = 100
 
     init() {}
 
-    init(_ monitor: MonitorState, queues rows: [QueueRow], problems: ShownProblems) {
-        fill(monitor, rows)
-        addRoutes(monitor, problems)
+    /// The `selected` queue stays listed, so that the next key cannot hit another one.
+    init(_ monitor: MonitorState, queues rows: [QueueRow], selected: QueueID?, problems: ShownProblems) {
+        // A retry queue is meant to hold messages, so it is left to the Queues panel unless it has a problem.
+        fill(monitor, rows.filter { $0.isProblem || $0.id == selected || !$0.isRetryQueue })
+        addRoutes(monitor, rows, problems)
     }
 
     private mutating func fill(_ monitor: MonitorState, _ rows: [QueueRow]) {
         queues = Self.ordered(rows, name: \.id) { row in
-            let trouble = row.severity == .critical ? 3 : row.isStalled || row.overflows ? 2 : row.isProblem ? 1 : 0
             let traffic = Self.mean(row.points) { $0.hasOnlyCounts ? nil : max($0.publish ?? 0, $0.deliver ?? 0) }
-            return [trouble, Self.magnitude(traffic), Self.magnitude(row.queue.messagesReady.map(Double.init))]
+            return [row.urgency, Self.magnitude(traffic), Self.magnitude(row.queue.messagesReady.map(Double.init))]
         }
         let holding = rows.filter {
             ($0.queue.messagesUnacknowledged ?? 0) > 0 || ($0.unackedLimit ?? .messages(0)) != .messages(0)
@@ -61,7 +64,8 @@ struct Dashboard: Sendable {
         unacked = Self.ordered(holding, name: \.id) { row in
             let held = Self.mean(row.points) { $0.unacknowledged } ?? 0
             let quarters = row.prefetch.map { Int(min(max(0, held) / Double($0), 1) * 4) } ?? 0
-            return [row.isStalled ? 1 : 0, quarters, Self.magnitude(held) / 2]
+            let holdsAny = row.queue.messagesUnacknowledged ?? 0 > 0
+            return [row.isStalled ? 1 : 0, holdsAny ? 1 : 0, quarters, Self.magnitude(held) / 2]
         }
         let active = (monitor.channels.value?.items ?? []).filter {
             ($0.messageStats?.publish?.value ?? 0) > 0 || ($0.consumerCount ?? 0) > 0
@@ -78,16 +82,15 @@ struct Dashboard: Sendable {
         (queues, unacked) = (old.queues.compactMap { fresh[$0.id] }, old.unacked.compactMap { fresh[$0.id] })
     }
 
-    private mutating func addRoutes(_ monitor: MonitorState, _ problems: ShownProblems) {
+    private mutating func addRoutes(_ monitor: MonitorState, _ rows: [QueueRow], _ problems: ShownProblems) {
         let exchanges = monitor.exchanges.value?.items ?? []
         let wiring = monitor.wiring.value
         let targets = Set(wiring?.bindings.values.joined().map(\.destinationID) ?? [])
         var rates: [ObjectRef: Double] = [:]
         var places: [ObjectRef: Int] = [:]
         for exchange in exchanges { rates[.exchange(exchange.id)] = exchange.publishIn?.rate }
-        for (place, row) in queues.enumerated() where targets.contains(row.id) {
-            (rates[.queue(row.id)], places[.queue(row.id)]) = (row.inRate, place)
-        }
+        for row in rows where targets.contains(row.id) { rates[.queue(row.id)] = row.inRate }
+        for (place, row) in queues.enumerated() where targets.contains(row.id) { places[.queue(row.id)] = place }
         let direct = wiring.map(directBranches) ?? [:]
         func branches(_ exchange: ExchangeInfo) -> [Branch]? {
             guard !exchange.name.isEmpty else { return direct[exchange.vhost.exact] }
@@ -155,6 +158,13 @@ struct Dashboard: Sendable {
 }
 
 extension QueueRow {
+    /// 0 without a problem, and up to 3 for a critical one.
+    fileprivate var urgency: Int {
+        if severity == .critical { return 3 }
+        if isStalled || overflows { return 2 }
+        return isProblem ? 1 : 0
+    }
+
     /// How many deliveries its consumers may hold together; nil if that is unknown or unlimited.
     var prefetch: Int? { if case .messages(let limit)? = unackedLimit, limit > 0 { limit } else { nil } }
 }

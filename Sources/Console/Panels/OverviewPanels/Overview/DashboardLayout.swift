@@ -11,6 +11,8 @@ package struct DashboardLayout {
     private static let minExtra = 4
     /// The fewest columns for the box beside the queues.
     private static let minSide = 28
+    /// The fewest columns for the names and the meters of the unacked messages.
+    private static let minUnacked = 32
 
     /// The boxes on the screen.
     private(set) var areas: [DashboardBox: Rect] = [:]
@@ -39,22 +41,21 @@ package struct DashboardLayout {
         }
         let middle = rest - top
 
-        let side = width < 100 ? 28 : width * 3 / 10
-        let first = width - 2 * side
+        let unacked = max(Self.minUnacked, width * 35 / 100)
+        let confirms = min((width - unacked) / 2, width * 3 / 10)
+        let first = width - confirms - unacked
         areas[.messages] = Rect(column: 0, row: 0, columns: first, rows: top)
-        areas[.confirms] = Rect(column: first, row: 0, columns: side, rows: top)
-        areas[.unacked] = Rect(column: first + side, row: 0, columns: side, rows: top)
+        areas[.confirms] = Rect(column: first, row: 0, columns: confirms, rows: top)
+        areas[.unacked] = Rect(column: first + confirms, row: 0, columns: unacked, rows: top)
         areas[.attention] = Rect(column: 0, row: top, columns: width, rows: problems)
         areas[.nodes] = Rect(column: 0, row: height - nodes, columns: width, rows: nodes)
 
-        // The queues' names get the room first. Without room for both, the exchanges are shown only while they have the focus.
-        let wantedSplit = max(width < 100 ? width - side : width * 64 / 100, queuesWidth)
-        let split = width - wantedSplit >= Self.minSide ? wantedSplit : focus == .exchanges ? width - side : width
+        // The queues' names get the room first, but the exchanges always keep theirs.
+        let split = min(width - Self.minSide, max(width * 64 / 100, queuesWidth))
         var left = Rect(column: 0, row: top + problems, columns: split, rows: middle)
         // An empty list has nothing to chart, so it keeps the rows.
         areas[.queues] = Self.take(wanted(.queues) > 1 ? queues : middle, from: &left)
         queueCharts = left.rows > 0 ? left : nil
-        guard split < width else { return }
         var right = Rect(column: split, row: top + problems, columns: width - split, rows: middle)
         areas[.exchanges] = Self.take(wanted(.exchanges) > 1 ? exchanges : middle, from: &right)
         if right.rows > 0, wanted(.clients) > 1 {

@@ -3,7 +3,15 @@ import WarrenRecording
 /// The broker at a glance, as a dashboard of boxes. One box has the focus, and the keys act on its selected row.
 package struct OverviewPanel: BackgroundPanel {
     package static let title = PanelTitle(tab: "Overview", key: "1", summary: "the broker at a glance")
-    package static let polls: Set<Resource> = [.overview, .nodes, .channels, .exchanges, .wiring]
+    package static let polls: Set<Resource> = [
+        .overview, .nodes, .channels, .exchanges, .wiring, .list(AuditResults.risks),
+    ]
+    package static let legend: [(part: String, meaning: String)] = [
+        ("Exchanges", "no broker reports a rate per binding, so each queue shows all that it receives"),
+        ("Trends", "each has its own scale, and is drawn only after a change of ten messages or more"),
+        ("Charts", "a + at the top of a scale means that an earlier spike went beyond it"),
+        ("Unacked", "deliveries that consumers hold, their prefetch limit, and the time since the last ack"),
+    ]
     package static let actions = PanelActions(
         list: [.nextBox, .previousBox, .chartSpan, .declareQueue, .filter, .undo, .mute] + rowActions.map(\.0))
 
@@ -79,7 +87,9 @@ package struct OverviewPanel: BackgroundPanel {
         }
         guard state.panel == .overview, !hasSameLists else { return }
         let (old, rows) = (dashboard, state.loadedQueues)
-        dashboard = Dashboard(state.monitor, queues: rows + unlisted(among: rows, state), problems: state.problems)
+        dashboard = Dashboard(
+            state.monitor, queues: rows + unlisted(among: rows, state), selected: chosenRows[.queues]?.id,
+            problems: state.problems)
         if state.dialog?.freezesRows == true { dashboard.keepOrder(of: old) }
     }
 
@@ -153,6 +163,7 @@ package struct OverviewPanel: BackgroundPanel {
         // The row stays selected while the user works with it.
         if action.needsSelection { select(ref, in: box) }
         guard action == .open else { return nil }
+        if ref == AttentionBox.audit { return [.enter(.audit, at: nil)] }
         if let ref, state.problem(at: ref) != nil { return [.open(ref)] }
         return [.enter(box.panel, at: ref?.panel == box.panel && box != .attention ? ref : nil)]
     }
@@ -202,8 +213,7 @@ package struct OverviewPanel: BackgroundPanel {
     private static func drawCharts(of ref: ObjectRef?, _ state: any PanelContext, in area: Rect, _ canvas: inout Canvas)
     {
         guard let ref else { return }
-        canvas.put(TextWidth.cutMiddle(ref.name, area.columns - 4), .header, column: area.column + 2, row: area.row)
-        TimeChart.draw(state.charts(of: ref), state, in: area.below(1), &canvas)
+        TimeChart.draw(state.charts(of: ref), of: ref.name, state, in: area, &canvas)
     }
 
     private static func draw(

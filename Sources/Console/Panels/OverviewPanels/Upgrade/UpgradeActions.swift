@@ -3,14 +3,14 @@ import WarrenChanges
 
 extension Action {
     static let fixForUpgrade = Action(
-        name: "upgrade-fix", defaultKeys: ["f"], label: "fix",
+        name: "upgrade-fix", defaultKeys: ["r"], label: "fix",
         description: "enable the flag, convert the queue or change the policy",
         group: .change, isDangerous: true, needsSelection: true, needs: [.fixByKey], footerRank: 2,
         run: { state in state.act(on: state.upgradeRow(state.list.target)?.item.flatMap(state.fix)) { [.confirm($0)] } }
     )
 
     static let upgradeTarget = Action(
-        name: "upgrade-to", defaultKeys: ["t"], label: "target", description: "check the upgrade to another release",
+        name: "upgrade-to", defaultKeys: ["n"], label: "target", description: "check the upgrade to another release",
         group: .view,
         needs: [
             Precondition {

@@ -2,7 +2,7 @@ package import WarrenChanges
 
 extension Action {
     static let tree = Action(
-        name: "tree", defaultKeys: ["t", .function(5)], label: "tree",
+        name: "tree", defaultKeys: ["Z", .function(5)], label: "tree",
         description: "show exchanges, bindings and queues as a tree",
         group: .view, footerRank: 3,
         run: { [.open(.tree(from: $0.list.opened == nil ? nil : $0.targetExchange))] })

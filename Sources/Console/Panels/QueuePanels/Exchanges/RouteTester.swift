@@ -2,7 +2,7 @@ import WarrenTopology
 
 extension Action {
     static let testRoute = Action(
-        name: "route", defaultKeys: ["r"], label: "route",
+        name: "route", defaultKeys: ["Y"], label: "route",
         description: "show where a message with a routing key or headers would go; nothing is published",
         group: .view, needsSelection: true, footerRank: 3, naming: .target,
         run: { state in

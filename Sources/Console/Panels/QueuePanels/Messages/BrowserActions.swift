@@ -36,14 +36,14 @@ extension Action {
         })
 
     static let groupBy = Action(
-        name: "group-by", defaultKeys: ["b"], label: "group by",
+        name: "group-by", defaultKeys: ["Z", .function(5)], label: "group by",
         description: "group by cause, reason, origin, key or a header",
         group: .list, needsSelection: true,
         run: { state in
             guard let log = state.feed?.log else { return [] }
             let all = Grouping.all(for: log.rows.lazy.map(\.message))
             let menu = ChoiceMenu(
-                title: "Group by", verb: "group", key: "b", choices: all.map { (" ", $0.title) },
+                title: "Group by", verb: "group", key: "Z", choices: all.map { (" ", $0.title) },
                 cursor: all.firstIndex(of: log.grouping) ?? 0
             ) { place, _ in [MessagesPanel.change { $0.feed?.log.setGrouping(all[place]) }] }
             return [.dialog(menu)]

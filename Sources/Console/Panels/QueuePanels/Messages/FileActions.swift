@@ -48,7 +48,7 @@ extension Form {
     static func openFile(at now: Duration) -> Form {
         let field = Field.text(.file).hint("A file from 'warren messages save', of any size.")
         return .leading("Open a file of messages", verb: "Open", fields: [field], at: now) { fields throws(Problem) in
-            if fields[.file].text.isEmpty { throw Problem(.file, "enter the name of a file") }
+            try checkFile(in: fields)
             return { _ in [.request(OpenFile(path: fields[.file].path))] }
         }
     }

@@ -84,7 +84,7 @@ extension Action {
         run: MessageFeed.changing { $0.turnMessage(1) })
 
     static let changeReading = Action(
-        name: "change-reading", defaultKeys: ["c"], label: "change",
+        name: "change-reading", defaultKeys: ["n"], label: "change",
         description: "read with another key, limit, offset or count",
         group: .list, needs: [.feed, .gateForReading], footerRank: 4,
         run: { state in

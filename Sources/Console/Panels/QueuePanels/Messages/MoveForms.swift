@@ -66,7 +66,7 @@ extension Form {
                     .hint("A message is removed only after it is written to disk."),
             ], at: now
         ) { fields throws(Problem) in
-            if fields[.file].text.isEmpty { throw Problem(.file, "enter the name of a file") }
+            try checkFile(in: fields)
             let path = fields[.file].path
             let order = choice.order(to: .file(path), keeps: fields[.afterSaving].chosen(AfterSaving.self) != .remove)
             return .move(order, heldBy: choice.holder, summary: summary).withPreview

@@ -36,7 +36,7 @@ package struct QueueCopy: Hashable, Sendable {
         let size = bytes.map { "about \(Figures.bytes($0))" } ?? "of unknown size"
         return BlastRadius(undo: undo) { age in
             [
-                "\(found.messagesReady.map(\.grouped) ?? "The") ready messages (\(age)) are saved to a copy, \(size): \(path)",
+                "\(found.messagesReady?.counting("ready message") ?? "The ready messages") (\(age)) will be saved to a copy, \(size): \(path)",
                 "Each is removed after it is written to disk. " + condition,
                 "A message with another user's user-id can be restored only by that user.",
             ]
@@ -174,7 +174,7 @@ extension Undo {
     fileprivate static func restoring(_ restore: Mutation, to queue: QueueID) -> Undo {
         Undo(
             target: queue, hint: "brings them back",
-            question: "Bring the messages of \(TextWidth.cutMiddle(queue.name, 40)) back?",
+            question: "Bring the messages of \(queue.name) back?",
             button: "Restore", sentences: QueueCopy.restoreSentences, steps: [restore])
     }
 }

@@ -123,3 +123,55 @@ extension Form {
         .about { (try? queue($0).sentences) ?? [] }
     }
 }
+
+/// A queue that is declared without the form. It has a value for each of the form's fields.
+package struct QueueOrder: Sendable {
+    package let id: QueueID
+    /// Nil for the default type of the vhost.
+    package var type: String?
+    package var hasDeadLetterQueue = false
+    package var maxLength: Int?
+    /// Seconds.
+    package var messageTTL: Int?
+    package var isDurable = true
+    package var isAutoDelete = false
+    /// Each is `name=value`.
+    package var arguments: [String] = []
+
+    /// A durable queue of the default type, without arguments.
+    package init(_ id: QueueID) { self.id = id }
+}
+
+extension PanelContext {
+    /// Fills in the form that declares a queue. Returns its change, and what the form says about it.
+    ///
+    /// - Throws: What the form would show as its error.
+    package func declaration(of order: QueueOrder) throws(Form.Problem) -> (Mutation, summary: [String]) {
+        var form = Form.declareQueue(
+            vhost: order.id.vhost, among: monitor.vhosts.value ?? [], endpoint: monitor.capabilities, at: now)
+        let texts: [(key: FieldKey, text: String)] = [
+            (.name, order.id.name), (.vhost, order.id.vhost), (.arguments, order.arguments.joined(separator: " ")),
+            (.maxLength, order.maxLength?.description ?? ""), (.messageTTL, order.messageTTL?.description ?? ""),
+        ]
+        if let (key, _) = texts.first(where: { !Form.Field.holds($0.text) }) {
+            throw Form.Problem(key, "it has a control character, or is too long")
+        }
+        var filled = texts.map { Form.Field.text($0.key, $0.text) }
+        filled += [
+            .flag(.deadLetterQueue, order.hasDeadLetterQueue), .flag(.durable, order.isDurable),
+            .flag(.autoDelete, order.isAutoDelete),
+        ]
+        if let type = order.type {
+            let types = (monitor.capabilities?.queueTypes ?? []).map(\.rawValue)
+            guard types.contains(type) else {
+                throw Form.Problem(.type, "this broker has \(types.joined(separator: " and ")) queues")
+            }
+            filled.append(.choice(.type, types, type))
+        }
+        form.fields = filled + form.fields.filter { field in !filled.contains { $0.key == field.key } }
+        guard case .change(let mutation) = try form.make(form.fields) else {
+            preconditionFailure("the form that declares a queue has no second step")
+        }
+        return (mutation, form.summary)
+    }
+}

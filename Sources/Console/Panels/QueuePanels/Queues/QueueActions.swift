@@ -17,7 +17,7 @@ extension Action {
             ]
         })
 
-    private static let purgeChecks: [QueueCheck] = [
+    fileprivate static let purgeChecks: [QueueCheck] = [
         .addressable, .notExclusive, .reachable,
         .noStream("streams cannot be purged; they drop messages by age and size"),
     ]
@@ -56,6 +56,11 @@ private enum QueueChange: String {
 }
 
 extension PanelContext {
+    /// Why a queue cannot be purged; nil if it can.
+    package func refusalToPurge(_ queue: QueueInfo) -> String? {
+        Action.purgeChecks.lazy.compactMap { $0.refusal(queue, self) }.first
+    }
+
     /// Asks before a change of the marked queues, or else of the selected one.
     fileprivate func askToChangeQueues(_ change: QueueChange, _ checks: [QueueCheck]) -> [PanelEffect] {
         guard actsOnMarks else {

@@ -12,6 +12,10 @@ struct QueueFamily: Sendable {
 
     var members: [QueueRow] { retries + deadLetters }
 
+    fileprivate static func hasRetryWord(_ name: String) -> Bool {
+        name.split { ".-_:".contains($0) }.dropFirst().contains(where: retryWords.contains)
+    }
+
     /// Folds each queue whose name is that of another, followed by a word such as `.retry` or `.dlq`, into that other's row.
     static func fold(_ rows: [Row<QueueRow>], _ context: QueueContext) -> [Row<QueueRow>] {
         let listed = Set(rows.map(\.item.id))
@@ -59,7 +63,7 @@ extension Column<QueueRow> {
 
 extension Action {
     static let fold = Action(
-        name: "fold", defaultKeys: ["f"], label: "fold",
+        name: "fold", defaultKeys: ["Z", .function(5)], label: "fold",
         description: "show a queue with its retry and dead-letter queues as one row, or unfold them", group: .list,
         footerRank: 6,
         run: { state in
@@ -69,4 +73,11 @@ extension Action {
                 : "Retry and dead-letter queues are folded. Actions apply only to the queue that is named."
             return [QueuesPanel.change { $0.isFolded.toggle() }, .reload(.queues), .note(note)]
         })
+}
+
+extension QueueRow {
+    /// Whether its messages wait for a retry. The diagnosis tells that only of a queue that has some, so the name counts too.
+    package var isRetryQueue: Bool {
+        purpose == .delay || (queue.consumers == 0 && QueueFamily.hasRetryWord(id.name))
+    }
 }

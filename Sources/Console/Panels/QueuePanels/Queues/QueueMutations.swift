@@ -82,11 +82,14 @@ extension Mutation {
 extension BlastRadius {
     static func purging(_ queue: QueueInfo) -> BlastRadius {
         BlastRadius(lostMessages: queue.messagesReady.map { $0 &+ queue.heldBack }) { age in
-            var sentences = ["\(number(queue.messagesReady)) ready will be deleted (\(age))."]
+            let ready = queue.messagesReady.map { "\($0.grouped) ready will be deleted (\(age))." }
+            var sentences = [
+                ready ?? "All ready messages will be deleted; the broker has not reported their number yet."
+            ]
             sentences += Self.sentences(heldBack: queue.heldBack, isPurge: true)
             if queue.messagesUnacknowledged != 0 {
-                sentences.append(
-                    "\(number(queue.messagesUnacknowledged)) unacked stay with their consumers and may be requeued.")
+                let unacked = queue.messagesUnacknowledged.map { "\($0.grouped) unacked" } ?? "Any unacked messages"
+                sentences.append("\(unacked) stay with their consumers and may be requeued.")
             }
             return sentences
         }
@@ -131,7 +134,7 @@ extension Undo {
         let others = exchanges.isEmpty ? "" : ", \(exchanges.count.counting("auto-delete exchange"))"
         return Undo(
             target: queue.id, hint: "declares it again",
-            question: "Declare \(TextWidth.cutMiddle(queue.name, 40)) again?", button: "Declare",
+            question: "Declare \(queue.name) again?", button: "Declare",
             sentences: [
                 "Restores the queue\(others) and \(bindings.count.counting("binding")).",
                 "Its messages are gone, and its consumers must subscribe again.",

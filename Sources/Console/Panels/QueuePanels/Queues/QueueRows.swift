@@ -74,13 +74,13 @@ enum QueueRows {
             $0.written { fitted($0.unackedText + ($0.isStalled ? "!" : "")) }.styled(.warning, if: \.isStalled)
         },
         .init(
-            .number("IN/s", 5, 2, "messages published into it per second; – if not reported") {
+            .number("IN/s", 5, 1, "messages published into it per second; – if not reported") {
                 $0.rate(\.publish)
             }.field("in")
                 .dimmedIfZero, by: .publishRate
         ) { $0.written { Figures.rate($0.inRate) } },
         .init(
-            .number("OUT/s", 6, 3, "messages delivered per second; – if not reported") { $0.rate(\.deliverGet) }
+            .number("OUT/s", 6, 1, "messages delivered per second; – if not reported") { $0.rate(\.deliverGet) }
                 .field("deliver")
                 .dimmedIfZero, by: .deliverRate
         ) { $0.written { Figures.rate($0.outRate) } },

@@ -4,6 +4,10 @@ import WarrenReports
 struct AttentionBox: BoxView {
     /// The last line, which counts what is no alarm.
     static let rest = ObjectRef(.diagnosis, ObjectID(vhost: "", name: ""))
+    /// The line below it, which counts the audit's critical findings.
+    static let audit = ObjectRef(.audit, ObjectID(vhost: "", name: ""))
+    /// An older audit is shown with its age.
+    private static let oldAudit = Duration.seconds(90)
     /// With less room beside the name, each problem gets two lines.
     private static let wordsWidth = 54
 
@@ -25,7 +29,20 @@ struct AttentionBox: BoxView {
     }
 
     static func targets(_ state: any PanelContext) -> [ObjectRef] {
-        state.problems.causeRefs + (hasRest(state) ? [rest] : [])
+        state.problems.causeRefs + lastLines(state)
+    }
+
+    /// The quiet lines below the problems.
+    private static func lastLines(_ state: any PanelContext) -> [ObjectRef] {
+        (hasRest(state) ? [rest] : []) + (auditWords(state) == nil ? [] : [audit])
+    }
+
+    /// Nil unless the audit has found a critical risk.
+    private static func auditWords(_ state: any PanelContext) -> String? {
+        guard let (count, sampledAt) = state.monitor.criticalRisks, count > 0 else { return nil }
+        let age = state.viewedAt - sampledAt
+        let time = age > oldAudit ? " \(Figures.wholeAge(age)) ago" : ""
+        return "audit\(time): \(count.counting("critical risk")) of losing messages"
     }
 
     /// Whether there is a last line, with the verdict or with ``remarks``.
@@ -37,7 +54,7 @@ struct AttentionBox: BoxView {
     }
 
     var wantedRows: Int {
-        trouble.count + lines.count * height + lines.count { !$0.effects.isEmpty } + (Self.hasRest(state) ? 1 : 0)
+        trouble.count + lines.count * height + lines.count { !$0.effects.isEmpty } + Self.lastLines(state).count
     }
     var targets: [ObjectRef] { Self.targets(state) }
 
@@ -46,15 +63,18 @@ struct AttentionBox: BoxView {
             return rows(size, from: trouble.count, height: height, selected: selected)
         }
         var row = trouble.count
-        return zip(targets, lines.map { height + min($0.effects.count, 1) } + [1]).map { ref, rows in
+        return zip(targets, lines.map { height + min($0.effects.count, 1) } + [1, 1]).map { ref, rows in
             defer { row += rows }
             return Slot(ref: ref, area: Rect(column: 0, row: row, columns: size.columns, rows: rows))
         }
     }
 
     func border(_ size: Size, _ slots: [Slot]) -> TitledBox {
-        let more = lines.count - slots.count { $0.ref != Self.rest }
-        let notes = (more > 0 ? ["\(more.grouped) more"] : []) + (slots.last?.ref == Self.rest ? [] : remarks)
+        let shown = slots.map(\.ref)
+        let more = lines.count - shown.count { $0 != Self.rest && $0 != Self.audit }
+        var notes = more > 0 ? ["\(more.grouped) more"] : []
+        if !shown.contains(Self.rest) { notes += remarks }
+        if !shown.contains(Self.audit), let words = Self.auditWords(state) { notes.append(words) }
         return TitledBox(
             "Needs attention", count: lines.isEmpty ? nil : lines.count.grouped,
             key: lines.isEmpty ? nil : "\(state.keyName(of: .open)) why?", note: notes.joined(separator: " · "))
@@ -64,8 +84,11 @@ struct AttentionBox: BoxView {
         for (row, line) in trouble.enumerated() {
             canvas.put((row == 0 ? "✖ " : "  ") + line, .critical, column: 0, row: row)
         }
-        if let last = slots.last, last.ref == Self.rest {
-            canvas.put(verdict + remarks.map { ("· " + $0, .dim) }, row: last.area.row)
+        if let slot = slots.first(where: { $0.ref == Self.rest }) {
+            canvas.put(verdict + remarks.map { ("· " + $0, .dim) }, row: slot.area.row)
+        }
+        if let slot = slots.first(where: { $0.ref == Self.audit }), let words = Self.auditWords(state) {
+            canvas.put([("· " + words, .dim), (state.keyName(opening: .audit), .key)], row: slot.area.row)
         }
         let width = canvas.size.columns
         let shown = slots.compactMap { state.problem(at: $0.ref) }
@@ -77,7 +100,7 @@ struct AttentionBox: BoxView {
         let keys = hints.widest { $0.map { "  \($0.key) \($0.label)" } ?? "" }
         let end = width - keys - max(3, ages.widest { $0 })
         let name = min(names.widest { $0 }, height == 2 ? end - 3 : end / 2)
-        let cut = TextWidth.cutDistinct(names, name)
+        let cut = TextWidth.cutDistinct(names, name, among: state[OverviewPanel.self].dashboard.queueNames)
         for (place, line) in shown.enumerated() {
             let isOld = state.showsOldFigures || line.problem.freshness != .current
             let (area, role) = (slots[place].area, isOld ? .stale : line.severity.role)

@@ -1,5 +1,12 @@
 /// A column of a small table in a box. Unlike the tables of panels, it is neither sorted nor scrolled sideways.
 struct BoxColumn<Item> {
+    private static var gap: Int { 2 }
+    /// The cells of one figure with its gap, and of the figures that matter more than the vhost.
+    private static var oneFigure: Int { 7 }
+    private static var mainFigures: Int { 39 }
+    private static var vhostWidths: ClosedRange<Int> { 5...20 }
+    private static var maxGrowth: Int { 20 }
+
     private let head: String
     private var width: Int
     /// A narrow box keeps the columns with the lowest numbers.
@@ -28,55 +35,71 @@ struct BoxColumn<Item> {
         return column
     }
 
-    /// Draws the heads, and below them a row for each item: its vhost if there are `vhosts`, its name, and the columns that fit beside that.
+    /// Draws the heads, and below them a row for each item: its vhost if there are `vhosts`, its name, and the columns that fit
+    /// beside that. A column of texts that has none is left out.
+    ///
+    /// - Parameter others: The names in the same list that are not shown.
     static func drawTable(
-        _ items: [Item], _ all: [BoxColumn], vhosts: [String] = [], keepsNames: Bool = true, _ canvas: inout Canvas,
-        name: (Item) -> Phrase
+        _ items: [Item], _ all: [BoxColumn], vhosts: [String] = [], keepsNames: Bool = true,
+        among others: @autoclosure () -> [String] = [], _ canvas: inout Canvas, name: (Item) -> Phrase
     ) {
-        let (gap, names) = (2, items.map(name))
+        let width = canvas.size.columns
+        let names = items.map(name)
         let longest = max(4, names.widest(\.text))
-        var columns = all
-        let vhost = vhosts.isEmpty ? 0 : max(5, min(vhosts.widest { $0 }, canvas.size.columns - longest - 42, 20))
-        let start = vhosts.isEmpty ? 0 : vhost + 1
+        let vhostRoom = width - longest - mainFigures - 1
+        let wholeVhost = min(max(vhosts.widest { $0 }, vhostWidths.lowerBound), vhostWidths.upperBound)
+        // Without room for the whole vhost, it is shown only if the names do not tell the rows apart.
+        let needsVhost = Set(names.map(\.text)).count < names.count
+        let vhosts = wholeVhost <= vhostRoom || needsVhost ? vhosts : []
+        let vhostWidth = min(wholeVhost, max(vhostRoom, vhostWidths.lowerBound))
+        let start = vhosts.isEmpty ? 0 : vhostWidth + 1
         // The name gets the room first, except that of one figure. The long name of a client gives way sooner.
-        var spare =
-            canvas.size.columns - start
-            - min(longest, keepsNames ? canvas.size.columns - start - 7 : max(12, canvas.size.columns / 2))
-        var kept: Set<Int> = []
-        for place in all.indices.sorted(by: { all[$0].need < all[$1].need }) {
-            if let text = all[place].text {
-                columns[place].width = max(all[place].width, items.widest { text($0).text })
-            }
-            guard columns[place].width + gap <= spare else { continue }
-            spare -= columns[place].width + gap
-            kept.insert(place)
-        }
-        columns = kept.sorted().map { columns[$0] }
-        let used = columns.reduce(start) { $0 + $1.width + gap }
+        let nameRoom = keepsNames ? width - start - oneFigure : max(12, width / 2)
+        let columns = fitting(all, to: items, in: width - start - min(longest, nameRoom))
+        let rest = columns.reduce(width - start) { $0 - $1.width - gap }
         let growing = columns.count(where: \.grows)
-        let nameWidth = growing == 0 ? canvas.size.columns - used : min(longest, canvas.size.columns - used)
-        for (line, text)
-            in (vhosts.isEmpty
-            ? [] : ["VHOST"] + TextWidth.cutDistinct(vhosts, vhost, cut: { TextWidth.cutEnd($0, $1) })).enumerated()
-        {
-            canvas.put(text, line == 0 ? .header : .dim, column: 0, row: line)
+        let nameWidth = growing == 0 ? rest : min(longest, rest)
+        if !vhosts.isEmpty { canvas.put("VHOST", .header, column: 0, row: 0) }
+        for (line, text) in zip(1..., TextWidth.cutDistinct(vhosts, vhostWidth)) {
+            canvas.put(text, .dim, column: 0, row: line)
         }
         canvas.put("NAME", .header, column: start, row: 0)
-        for (line, text) in TextWidth.cutDistinct(names.map(\.text), nameWidth).enumerated() {
+        for (line, text) in TextWidth.cutDistinct(names.map(\.text), nameWidth, among: others()).enumerated() {
             canvas.put(text, names[line].role, column: start, row: line + 1)
         }
         var pen = start + nameWidth + gap
-        for column in columns {
-            let width = column.width + (column.grows ? min(20, (canvas.size.columns - used - nameWidth) / growing) : 0)
-            canvas.put(column.head, .header, column: pen, row: 0, cell: width, alignsRight: column.alignsRight)
-            for (line, item) in items.enumerated() {
-                column.draw(item, Rect(column: pen, row: line + 1, columns: width, rows: 1), &canvas)
-                guard let (text, role) = column.text?(item) else { continue }
-                // A zero is faint, so that the figures that matter stand out.
-                let look = role == .text && (text == "0" || text == Figures.notProvided) ? .dim : role
-                canvas.put(text, look, column: pen, row: line + 1, cell: width, alignsRight: column.alignsRight)
-            }
-            pen += width + gap
+        for var column in columns {
+            if column.grows { column.width += min(maxGrowth, (rest - nameWidth) / growing) }
+            column.drawCells(items, at: pen, &canvas)
+            pen += column.width + gap
+        }
+    }
+
+    /// The most needed columns that fit in some room, each as wide as its texts.
+    private static func fitting(_ all: [BoxColumn], to items: [Item], in room: Int) -> [BoxColumn] {
+        var columns = all
+        var spare = room
+        var kept: [Int] = []
+        for place in all.indices.sorted(by: { all[$0].need < all[$1].need }) {
+            let widest = all[place].text.map { text in items.widest { text($0).text } }
+            columns[place].width = max(all[place].width, widest ?? 0)
+            guard widest != 0, columns[place].width + gap <= spare else { continue }
+            spare -= columns[place].width + gap
+            kept.append(place)
+        }
+        return kept.sorted().map { columns[$0] }
+    }
+
+    private func drawCells(_ items: [Item], at column: Int, _ canvas: inout Canvas) {
+        canvas.put(head, .header, column: column, row: 0, cell: width, alignsRight: alignsRight)
+        for (line, item) in zip(1..., items) {
+            draw(item, Rect(column: column, row: line, columns: width, rows: 1), &canvas)
+            guard let (text, role) = text?(item) else { continue }
+            // A zero is faint, so that the figures that matter stand out.
+            let isNothing = text == "0" || text == Figures.notProvided
+            canvas.put(
+                text, role == .text && isNothing ? .dim : role, column: column, row: line, cell: width,
+                alignsRight: alignsRight)
         }
     }
 }

@@ -75,7 +75,7 @@ struct ConfirmsBox: BoxView {
         let more = channels.count > 1 ? " +\(channels.count - 1)" : ""
         let rate = Figures.perSecond(channels.reduce(0) { $0 + $1.publishRate })
         var forms = ["no confirms: \(name)\(more), \(rate)", "no confirms: \(name)\(more)"]
-        if channels.count > 1 { forms.append("\(channels.count) without confirms") }
+        if channels.count > 1 { forms += ["\(channels.count) without confirms", "no confirms: \(channels.count)"] }
 
         return forms.first { TextWidth.of($0) <= width }
             ?? "no confirms: " + TextWidth.cutMiddle(name, max(1, width - 13 - more.count)) + more

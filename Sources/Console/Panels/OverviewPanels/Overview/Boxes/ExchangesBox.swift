@@ -2,6 +2,11 @@
 struct ExchangesBox: BoxView {
     /// More branches of one exchange are summed up in one line, also on a large screen.
     private static let maxBranches = 8
+    /// The cells of a rate with the blank before it, and of the arrow before a queue.
+    private static let rateWidth = 7
+    private static let arrowWidth = 4
+    /// A routing key that is cut to fewer cells says nothing.
+    private static let minKeyWidth = 12
 
     private let state: any PanelContext
     private let routes: [Dashboard.Route]
@@ -41,13 +46,9 @@ struct ExchangesBox: BoxView {
 
     func border(_ size: Size, _ slots: [Slot]) -> TitledBox {
         let total = state.monitor.exchanges.value?.totalCount
-        let reasons = [
-            "no rate per binding is reported: queues show their totals", "queue totals: no rate per binding",
-        ]
-        let note = reasons.first { TextWidth.of($0) <= size.columns - 2 } ?? "no rate per binding"
         return TitledBox(
             "Exchanges", count: total.map { Figures.part(slots.count, of: $0) },
-            note: state.monitor.ratesGap ?? (routes.isEmpty ? nil : note))
+            note: state.monitor.ratesGap)
     }
 
     func draw(_ slots: [Slot], _ canvas: inout Canvas) {
@@ -66,13 +67,14 @@ struct ExchangesBox: BoxView {
             let (name, vhost) = (slots[place].ref.name, state.monitor.showsVhost ? exchange.vhost : "")
             let type = exchange.name.isEmpty || end < 30 ? "" : exchange.type ?? ""
             canvas.put(
-                [(name, problem ?? (isIdle ? .dim : .title)), (vhost, .dim), (type, .dim)], row: area.row, end: end - 8)
+                [(name, problem ?? (isIdle ? .dim : .title)), (vhost, .dim), (type, .dim)], row: area.row,
+                end: end - Self.rateWidth)
             let rate = exchange.publishIn?.rate ?? (state.monitor.ratesGap == nil ? 0 : nil)
             canvas.put(Figures.perSecond(rate), problem ?? (isIdle ? .dim : .text), endingAt: end, row: area.row)
             let points = state.monitor.history.object(.exchange(exchange.id))
             canvas.putTrend(
                 { TimeSeries.buckets(points, time: \.time, value: \.incoming, end: state.viewedAt, count: $0) },
-                .publish, fromZero: true, in: Rect(column: end + 2, row: area.row, columns: sparkline, rows: 1))
+                .publish, unit: .perSecond, in: Rect(column: end + 2, row: area.row, columns: sparkline, rows: 1))
             drawBranches(route, problem: problem, in: area, end: end, &canvas)
         }
     }
@@ -92,9 +94,13 @@ struct ExchangesBox: BoxView {
         }
         let listed = branches.prefix(branches.count > lines ? lines - 1 : lines)
         // The keys are left out before the names of the queues are cut.
-        let keyRoom = end - 14 - listed.widest(\.target.name)
-        let keys = keyRoom < 5 ? 0 : min(keyRoom, listed.widest(\.keys))
-        let names = TextWidth.cutDistinct(listed.map(\.target.name), max(1, end - 12 - (keys > 0 ? keys + 2 : 0)))
+        let room = end - Self.rateWidth - Self.arrowWidth
+        let keyRoom = room - 2 - listed.widest(\.target.name)
+        let wholeKeys = listed.widest(\.keys)
+        let keys = keyRoom < min(wholeKeys, Self.minKeyWidth) ? 0 : min(keyRoom, wholeKeys)
+        let names = TextWidth.cutDistinct(
+            listed.map(\.target.name), max(1, room - (keys > 0 ? keys + 2 : 0)),
+            among: state[OverviewPanel.self].dashboard.queueNames)
         for (line, branch) in listed.enumerated() {
             let (row, flows) = (area.row + 1 + line, (branch.rate ?? 0) > 0)
             var pen = canvas.put(line == branches.count - 1 ? "└" : "├", .dim, column: 0, row: row)
@@ -105,7 +111,8 @@ struct ExchangesBox: BoxView {
             pen += canvas.put("─▶ ", flows ? .publish : .dim, column: pen, row: row)
             let name = names[line] + (branch.target.panel == .exchanges ? " (exchange)" : "")
             canvas.put(
-                name, flows ? .text : .dim, column: pen, row: row, cell: max(1, end - 8 - pen), alignsRight: false)
+                name, flows ? .text : .dim, column: pen, row: row, cell: max(1, end - Self.rateWidth - pen),
+                alignsRight: false)
             canvas.put(Figures.perSecond(branch.rate), .dim, endingAt: end, row: row)
         }
         guard listed.count < branches.count else { return }

@@ -1,13 +1,16 @@
 /// The worst and the busiest queues.
 struct QueuesBox: BoxView {
+    /// The number of values in the narrowest trend.
+    private static let trendPoints = 16
+
     private let state: any PanelContext
     private let queues: [QueueRow]
 
     init(_ state: any PanelContext) { (self.state, queues) = (state, state[OverviewPanel.self].dashboard.queues) }
 
-    /// The border, the vhost, the longest name, and the figures that matter most at the panel's width.
+    /// The border, the longest name, and the figures that matter most at the panel's width.
     var wantedColumns: Int {
-        4 + (state.monitor.showsVhost ? 6 : 0) + min(state[OverviewPanel.self].dashboard.longestName, 48)
+        4 + min(state[OverviewPanel.self].dashboard.longestName, 48)
             + (state.panelSize.columns < 100 ? 16 : 39)
     }
     var wantedRows: Int { 1 + queues.count }
@@ -53,8 +56,14 @@ struct QueuesBox: BoxView {
             .text("TYPE", need: 9) { ($0.queue.shownType?.rawValue ?? "", .dim) },
         ]
         columns[1].grows = true
+        let hasTrend = shown.contains {
+            ChartUnit.count.isWorthTrend($0.trend(endingAt: state.viewedAt)(Self.trendPoints))
+        }
+        if !hasTrend { columns.remove(at: 1) }
         let vhosts = state.monitor.showsVhost ? shown.map(\.id.vhost) : []
-        BoxColumn.drawTable(shown, columns, vhosts: vhosts, &canvas) { row in
+        BoxColumn.drawTable(
+            shown, columns, vhosts: vhosts, among: state[OverviewPanel.self].dashboard.queueNames, &canvas
+        ) { row in
             let isIdle = (row.queue.messages ?? 0) == 0 && (row.inRate ?? 0) == 0
             return (row.id.name, row.isProblem ? row.severity.role : isIdle ? .dim : .text)
         }

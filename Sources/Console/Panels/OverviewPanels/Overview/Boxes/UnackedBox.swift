@@ -2,6 +2,9 @@ import WarrenReports
 
 /// The deliveries that consumers hold, against their prefetch, and the time since the last ack.
 struct UnackedBox: BoxView {
+    /// The fewest cells of a meter.
+    private static let minMeter = 3
+
     private let state: any PanelContext
     private let queues: [QueueRow]
 
@@ -44,13 +47,14 @@ struct UnackedBox: BoxView {
         let waits = shown.map { silence($0, isWide: width >= 48) }
         let (count, wait) = (shown.widest(\.unackedText), waits.widest { $0 })
         let room = width - count - 2 - (wait > 0 ? wait + 1 : 0)
-        // The meter gives way to the name.
-        let name = max(1, min(shown.widest(\.id.name), room))
-        let names = TextWidth.cutDistinct(shown.map(\.id.name), name)
+        let meter = shown.contains { $0.prefetch != nil } ? Self.minMeter : 0
+        let name = max(1, min(shown.widest(\.id.name), room - meter))
+        let names = TextWidth.cutDistinct(
+            shown.map(\.id.name), name, among: state[OverviewPanel.self].dashboard.queueNames)
         for (place, row) in shown.enumerated() {
             let (line, role): (Int, ThemeRole) = (slots[place].area.row, row.isStalled ? .warning : .text)
             canvas.put(names[place], role, column: 0, row: line, cell: name, alignsRight: false)
-            if let prefetch = row.prefetch, room - name >= 3 {
+            if let prefetch = row.prefetch, room - name >= Self.minMeter {
                 let share = Double(row.queue.messagesUnacknowledged ?? 0) / Double(prefetch)
                 canvas.putMeter(
                     share, row.isStalled ? .warning : .meter, column: name + 1, row: line, width: room - name)

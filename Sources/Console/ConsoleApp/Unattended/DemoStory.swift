@@ -1,0 +1,107 @@
+package import WarrenChanges
+
+/// What the demo does without a terminal: it shows the diagnosis, declares and purges a queue, crashes a node and restarts it.
+///
+/// Each step waits for what the broker shows, so the steps are the same on a slow machine.
+package struct DemoStory {
+    /// The step that did not end, and why.
+    package struct Failure: Error, CustomStringConvertible {
+        package let description: String
+    }
+
+    private static let size = Size(columns: 110, rows: 32)
+    /// How long a step may take on a busy machine.
+    private static let patience = Duration.seconds(300)
+    /// How much history the charts of the overview have.
+    private static let timeBeforeOverview = Duration.seconds(15)
+    /// How much of the timeline the picture has before the crash and after it, milliseconds.
+    private static let timeBeforeCrash = 3_000.0
+    private static let timeAfterCrash = 6_000.0
+    /// With fewer nodes, a crash leaves no majority.
+    private static let minNodes = 3
+    private static let newQueue = QueueID(vhost: "/", name: "reports")
+
+    private let console: UnattendedConsole
+    private let say: (String) -> Void
+
+    /// Tells the story on the demo's broker. A read-only console shows only the overview.
+    ///
+    /// - Parameter say: Gets each line, and each picture as one text.
+    /// - Throws: ``Failure``, or `CancellationError`.
+    package static func tell(on broker: ConsoleBroker, actionLog: ActionLog, say: @escaping (String) -> Void)
+        async throws
+    {
+        let console = UnattendedConsole(
+            broker, actionLog: actionLog, patience: patience, panel: .overview, size: size, diagnoses: true)
+        defer { console.close() }
+        let story = DemoStory(console: console, say: say)
+        try await story.step("A small shop is running, and Warren says what is wrong with it", story.diagnose)
+        guard !broker.settings.isReadOnly else { return }
+        try await story.step("Declare a queue (key c)", story.declare)
+        try await story.step("Purge the queue that is filling up (key p)", story.purge)
+        let nodes = console.state.monitor.cluster.nodes.map(\.name)
+        guard nodes.count >= minNodes else { return }
+        // The second node leads a quorum queue and two mirrored queues, and has a classic queue without a mirror.
+        try await story.step("Crash a node while clients publish (key f)") { try await story.crash(nodes[1]) }
+        try await story.step("Restart the node (key r)") { try await story.restart(nodes[1]) }
+    }
+
+    private func step(_ title: String, _ work: () async throws -> Void) async throws {
+        say("== \(title)")
+        do {
+            try await work()
+        } catch let error as EndpointError {
+            throw Failure(description: "the step '\(title)' failed: \(error.message)")
+        } catch let refusal as UnattendedConsole.Refusal {
+            throw Failure(description: "the step '\(title)' failed: \(refusal)")
+        }
+        say("")
+    }
+
+    private func diagnose() async throws {
+        try await console.wait { state in
+            let troubled = state.verdict.alarms.flatMap(\.problems).map(\.subject.id)
+            let isReady = state.now >= Self.timeBeforeOverview && state.monitor.isComplete(for: state.panel.resources)
+            return isReady && [Tour.stuck, Tour.full].allSatisfy(troubled.contains)
+        }
+        say(console.screen)
+        say("✓ \(Tour.stuck.name) and \(Tour.full.name) need attention")
+    }
+
+    private func declare() async throws {
+        say("✓ " + (try await console.carryOut(console.planDeclaration(of: QueueOrder(Self.newQueue)))))
+    }
+
+    private func purge() async throws {
+        say("✓ " + (try await console.carryOut(console.planPurge(of: Tour.full, keepingCopy: false))))
+    }
+
+    private func crash(_ node: String) async throws {
+        console.show(.failover)
+        try await console.wait { !$0.monitor.watched.isEmpty && $0.monitor.isComplete(for: [.timeline]) }
+        try await watchTimeline(for: Self.timeBeforeCrash)
+        _ = try await console.carryOut(console.plan(.inject(.node(node, .crash)), by: .faultMenu))
+        try await console.wait { state in
+            let replicated = state.monitor.clusterLog.queues.filter { $0.members.count > 1 }
+            return state.monitor.deadNode == node && replicated.allSatisfy { $0.leader != nil && $0.leader != node }
+        }
+        try await watchTimeline(for: Self.timeAfterCrash)
+        say(console.screen)
+        say("✓ \(node) has crashed, and its replicated queues have new leaders")
+    }
+
+    private func restart(_ node: String) async throws {
+        _ = try await console.carryOut(console.plan(.inject(.node(node, .restart)), by: .restartNode))
+        try await console.wait { state in
+            let log = state.monitor.clusterLog
+            return log.nodes.allSatisfy(\.isServing)
+                && log.queues.allSatisfy { $0.leader != nil && $0.online.count == $0.members.count }
+        }
+        say("✓ \(node) is back, and every queue has all its members")
+    }
+
+    private func watchTimeline(for milliseconds: Double) async throws {
+        let end = console.state.monitor.clusterLog.now + milliseconds
+        try await console.wait { $0.monitor.clusterLog.now >= end }
+    }
+}

@@ -1,0 +1,185 @@
+package import WarrenChanges
+import WarrenDrillModel
+import WarrenMessagesModel
+
+/// A console without a terminal, for `warren queues` and for the demo's story. Its changes take the same way as those of a key:
+/// the same checks, consequences, safety copies and action log.
+///
+/// ```swift
+/// let console = UnattendedConsole(broker, actionLog: log)
+/// defer { console.close() }
+/// let purge = try await console.planPurge(of: queue, keepingCopy: false)
+/// print(purge.sentences)
+/// print(try await console.carryOut(purge))
+/// ```
+package final class UnattendedConsole {
+    /// A change that is ready to be sent, with what its confirmation would say.
+    package struct Plan {
+        /// What the change will do, side effects included.
+        package let sentences: [String]
+        /// Whether it does no more than was asked for.
+        package let isHarmless: Bool
+        /// Whether the console would ask for the object's name, because many messages or an unknown number would be lost.
+        package let needsTypedName: Bool
+        fileprivate let action: Action
+        fileprivate let mutation: Mutation
+    }
+
+    /// A change that the console does not make, or that was made only in part.
+    package struct Refusal: Error, CustomStringConvertible {
+        package let description: String
+    }
+
+    private static let tick = Duration.milliseconds(50)
+
+    private(set) var state: ConsoleState
+    private var session: Session
+    private let polling: Task<Void, Never>
+    private let patience: Duration
+    /// The end of the last change that was sent; nil while it runs.
+    private var result: Result<MutationResult, EndpointError>?
+
+    /// Begins to poll a broker.
+    ///
+    /// - Parameter patience: How long each wait for the broker may take. A change that was sent has no such limit.
+    package convenience init(_ broker: ConsoleBroker, actionLog: ActionLog, patience: Duration = .seconds(60)) {
+        self.init(
+            broker, actionLog: actionLog, patience: patience, panel: .queues, size: Size(columns: 80, rows: 24),
+            diagnoses: false)
+    }
+
+    init(
+        _ broker: ConsoleBroker, actionLog: ActionLog, patience: Duration, panel: PanelID, size: Size, diagnoses: Bool
+    ) {
+        let mailbox = Mailbox<ConsoleEvent>(waker: nil)
+        var settings = broker.settings
+        settings.actionLog = actionLog
+        let client = PollingClient(
+            endpoints: broker.endpoints, interval: broker.interval, visible: panel.resources, queues: settings.queues,
+            diagnosis: diagnoses ? settings.diagnosis : nil
+        ) { mailbox.post(latest: .monitor($0)) }
+        let monitor = MonitorState(endpoints: broker.endpoints.map(\.address), queues: settings.queues)
+        let directory = BrokerDirectory(first: broker) { name, _ in throw EndpointError.notFound("context '\(name)'") }
+        self.patience = patience
+        state = ConsoleState(settings: settings, monitor: monitor, size: size, panel: panel)
+        session = Session(
+            screen: nil, broker: broker, client: client, mailbox: mailbox, actionLog: actionLog, directory: directory,
+            brokersByURL: nil, scratchDrills: nil, recorder: Recorder())
+        polling = Task { await client.run() }
+    }
+
+    /// Ends the polling.
+    package func close() {
+        session.stop(&state)
+        polling.cancel()
+    }
+
+    // MARK: Changes
+
+    /// Reads what a purge would delete.
+    ///
+    /// - Throws: ``Refusal`` if the queue cannot be purged, and the endpoint's error if it cannot be read.
+    package func planPurge(of id: QueueID, keepingCopy: Bool) async throws -> Plan {
+        try await waitForBroker()
+        let queue = try await session.client.endpoint.queue(vhost: id.vhost, name: id.name)
+        if let reason = state.refusalToPurge(queue) { throw Refusal(description: "purge \(id.name): \(reason)") }
+        let purge = Mutation.purgeQueue(id)
+        guard keepingCopy else { return try await plan(purge, by: .purgeQueue) }
+        guard let copy = state.copy(of: id) else {
+            throw Refusal(description: "purge \(id.name): the context does not allow copies of messages")
+        }
+        return try await plan(copy.purge(inPlaceOf: purge), by: .purgeQueue)
+    }
+
+    /// Reads what a declaration would create.
+    ///
+    /// - Throws: `Form.Problem` for settings that the broker would refuse, ``Refusal``, and the endpoint's error.
+    package func planDeclaration(of order: QueueOrder) async throws -> Plan {
+        try await waitForBroker()
+        let (declaration, summary) = try state.declaration(of: order)
+        return try await plan(declaration, by: .declareQueue, adding: summary)
+    }
+
+    func plan(_ mutation: Mutation, by action: Action, adding summary: [String] = []) async throws -> Plan {
+        if let reason = state.majorityRefusal(of: action) {
+            throw Refusal(description: "\(mutation.words.verb) \(mutation.words.title): \(reason)")
+        }
+        var radius = try await mutation.readAnew(session.client.endpoint).get()
+        radius.statisticsInterval = state.monitor.capabilities?.statisticsInterval ?? .zero
+        return Plan(
+            sentences: radius.sentences(at: radius.readAt) + summary, isHarmless: radius.isHarmless,
+            needsTypedName: radius.needsTypedName || radius.losesManyMessages != false, action: action,
+            mutation: mutation.confirmed(after: radius))
+    }
+
+    /// Sends a change and waits for its end. If the task is cancelled, a copy that is being written ends cleanly.
+    ///
+    /// - Returns: The status message that the console would show.
+    /// - Throws: ``Refusal`` if it was not sent or not finished, and the endpoint's error if it failed.
+    package func carryOut(_ plan: Plan) async throws -> String {
+        receive()
+        try Task.checkCancellation()
+        result = nil
+        state.lastAction = plan.action
+        let effects = state.send(plan.mutation)
+        guard !effects.isEmpty else { throw Refusal(description: state.status?.text ?? "nothing was sent") }
+        run(effects)
+        while true {
+            if Task.isCancelled, let job = plan.mutation.job { run([.stop(job)]) }
+            try await sleepEvenIfCancelled(for: Self.tick)
+            receive()
+            guard let result else { continue }
+            _ = try result.get()
+            let status = StatusMessage.finished(plan.mutation, result)
+            guard status.outcome == .accepted else { throw Refusal(description: status.text) }
+            return status.text
+        }
+    }
+
+    // MARK: Watching
+
+    func show(_ panel: PanelID) { run(state.show(panel)) }
+
+    /// The open panel as text, without keys and selection.
+    var screen: String {
+        var shown = state
+        shown.isSnapshot = true
+        shown.status = nil
+        return shown.render().text.split(separator: "\n").joined(separator: "\n")
+    }
+
+    /// - Throws: The endpoint's error if it refuses the user or never answers, and `timedOut` after ``patience``.
+    func wait(until condition: (ConsoleState) -> Bool) async throws {
+        let start = session.client.now
+        while true {
+            receive()
+            if condition(state) { return }
+            if let error = state.monitor.status.error, state.monitor.capabilities == nil { throw error }
+            guard session.client.now - start < patience else {
+                throw EndpointError.timedOut(state.monitor.endpoint, after: patience)
+            }
+            try await Task.sleep(for: Self.tick)
+        }
+    }
+
+    /// The checks before a change need the nodes and the vhosts.
+    private func waitForBroker() async throws {
+        try await wait { $0.monitor.capabilities != nil && $0.monitor.isComplete(for: []) }
+    }
+
+    private func receive() {
+        for event in session.mailbox.drain() + [.tick] {
+            if case .performed(_, let end) = event { result = end }
+            session.update(&state, event)
+        }
+    }
+
+    private func run(_ effects: [Effect]) {
+        for effect in effects { session.run(effect, &state) }
+    }
+}
+
+private func sleepEvenIfCancelled(for duration: Duration) async throws {
+    let sleep = Task { try await Task.sleep(for: duration) }
+    try await sleep.value
+}

@@ -1,0 +1,58 @@
+import WarrenBasics
+package import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenMonitor
+
+/// The result of a check as a Nagios plugin prints it (https://www.monitoring-plugins.org/doc/guidelines.html).
+package struct NagiosReport {
+    /// The raw values are the exit codes.
+    package enum State: Int32 {
+        case ok, warning, critical, unknown
+    }
+
+    package let state: State
+    private let summary: String
+    private var performanceData = ""
+    private var details: [String] = []
+
+    /// A check that could not be made. By the guidelines, a service that does not answer is critical, and a plugin that cannot
+    /// do its work is unknown.
+    package init(error: String, isBrokerDown: Bool) {
+        state = isBrokerDown ? .critical : .unknown
+        summary = error
+    }
+
+    /// - Parameter least: The lowest severity that changes the state; nil if none does. A note counts as a warning.
+    package init(_ check: Check, failingFrom least: Problem.Severity?) {
+        let failing = check.problems(from: least)
+        let obstacle = check.failure?.message ?? check.delay
+        let isBrokerDown = check.monitor.status.error?.isRefusal == false
+        if isBrokerDown || failing.contains(where: { $0.severity == .critical }) {
+            state = .critical
+        } else if !failing.isEmpty {
+            state = .warning
+        } else {
+            state = obstacle == nil ? .ok : .unknown
+        }
+        let all = check.problems(from: .info)
+        let worst = failing.max { $0.severity < $1.severity }.map { check.sentence($0.problem) }
+        let parts = check.verdict.counts().map(\.text) + [worst, obstacle].compactMap { $0 }
+        let calm = check.verdict.notChecked.isEmpty ? "no problems" : "no problem seen"
+        summary = parts.isEmpty ? calm : parts.joined(separator: "; ")
+        details = check.lines
+        // A count from an incomplete check would be drawn as if it were true.
+        performanceData = Problem.Severity.allCases.reversed().map { severity in
+            let count = obstacle == nil ? String(all.count { $0.severity == severity }) : "U"
+            return "\(severity.word)=\(count);;;0"
+        }.joined(separator: " ")
+    }
+
+    /// The first line has the state. Names may contain control characters.
+    package var lines: [String] {
+        // Whatever follows a pipe is performance data.
+        func plain(_ text: String) -> String { text.replacing("|", with: "¦") }
+        let text = plain(summary.replacing("\n", with: " "))
+        let first = "WARREN \("\(state)".uppercased()) - \(text)"
+        return [performanceData.isEmpty ? first : "\(first) | \(performanceData)"] + details.map(plain)
+    }
+}

@@ -1,0 +1,69 @@
+import WarrenBasics
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenMonitor
+
+/// The result of a check in Prometheus's text format, for the textfile collector of node_exporter, which takes no timestamps
+/// (https://prometheus.io/docs/instrumenting/exposition_formats/).
+package struct PrometheusReport {
+    private typealias Series = (labels: [(name: String, value: String)], value: Int)
+
+    /// The lines of the file. Control characters in names are already replaced.
+    package private(set) var lines: [String] = []
+    private let broker: String
+
+    /// A check that could not begin. It has no counts, because they are not known.
+    ///
+    /// - Parameter broker: The label that keeps the series of several brokers apart.
+    package init(failureOf broker: String) {
+        self.broker = broker
+        addSuccess(false)
+    }
+
+    /// An incomplete check lists the problems that it has found, but has no counts.
+    package init(_ check: Check, broker: String) {
+        self.broker = broker
+        let isComplete = check.failure == nil && check.delay == nil
+        addSuccess(isComplete)
+        let open = check.problems(from: .info)
+        let counts: [Series] = Problem.Severity.allCases.reversed().map { severity in
+            ([("severity", severity.word)], open.count { $0.severity == severity })
+        }
+        add("warren_problems", "The number of problems that are not muted.", isComplete ? counts : [])
+        let problems = open.map { Self.series(of: $0, isMuted: false) }
+        let muted = check.verdict.muted.map { Self.series(of: $0, isMuted: true) }
+        add("warren_problem", "1 for each problem. Its effects are not listed.", problems + muted)
+        let gaps: [Series] = check.verdict.notChecked.map { ([("what", $0.subject)], 1) }
+        add("warren_not_checked", "1 for each part of the broker that was not checked.", gaps)
+    }
+
+    private static func series(of line: Verdict.Line, isMuted: Bool) -> Series {
+        let subject = line.problem.subject
+        let labels = [
+            ("kind", line.problem.kind.rawValue), ("severity", line.severity.word), ("object", subject.type.rawValue),
+            ("vhost", subject.vhost), ("name", subject.name), ("muted", String(isMuted)),
+        ]
+        return (labels, 1)
+    }
+
+    private mutating func addSuccess(_ isComplete: Bool) {
+        add(
+            "warren_check_success", "Whether the queues, the nodes and their alarms were read.",
+            [([], isComplete ? 1 : 0)])
+    }
+
+    private mutating func add(_ name: String, _ help: String, _ series: [Series]) {
+        guard !series.isEmpty else { return }
+        let samples = series.map { labels, value in
+            let pairs = ([("broker", broker)] + labels).map { "\($0.0)=\"\(Self.escaped($0.1))\"" }
+            return "\(name){\(pairs.joined(separator: ","))} \(value)"
+        }
+        // The collector drops a whole file that has a series twice.
+        lines += ["# HELP \(name) \(help)", "# TYPE \(name) gauge"] + samples.uniqued()
+    }
+
+    private static func escaped(_ value: String) -> String {
+        // By scalars, because a combining mark would hide a quotation mark in its character.
+        value.visible.unicodeScalars.map { $0 == "\\" || $0 == "\"" ? "\\\($0)" : String($0) }.joined()
+    }
+}

@@ -1,0 +1,26 @@
+import Foundation
+import WarrenConfig
+
+/// The question before a command changes a broker.
+enum Confirmation {
+    /// Asks at the terminal. With `name`, the user must type that instead of "y".
+    ///
+    /// - Throws: A failure with `refusal` if the answer is no, and one that suggests `--yes` if there is no terminal.
+    static func ask(typing name: String? = nil, orFailWith refusal: String) async throws(Failure) {
+        guard LoginPrompt.isAvailable else {
+            throw Failure("nothing was done; add --yes to proceed without confirmation", .no)
+        }
+        Main.standardError(name == nil ? "Continue? [y/N] " : "Type the queue's name to continue: ", terminator: "")
+        let answer = await readAnswer()
+        let isYes = name.map { answer == $0 } ?? ["y", "yes"].contains(answer.lowercased())
+        guard isYes else { throw Failure(refusal, .no) }
+    }
+
+    /// A line from the terminal. It is empty if the task is cancelled first.
+    private static func readAnswer() async -> String {
+        let lines = AsyncStream<String> { continuation in
+            Thread.detachNewThread { continuation.yield(readLine() ?? "") }
+        }
+        return await lines.first { _ in true } ?? ""
+    }
+}

@@ -1,0 +1,46 @@
+import ArgumentParser
+
+/// What a command's `--help` has besides the parser's own text.
+struct HelpPage {
+    /// Whole command lines, each with what it does.
+    let examples: KeyValuePairs<String, String>
+    /// Options of a shared group that mean nothing to this command. They are accepted, so that old command lines work.
+    var unusedOptions: [String] = []
+
+    /// The options that only a command with an AMQP connection or with Prometheus's metrics uses.
+    static let amqp = "--amqp"
+    static let metrics = "--metrics"
+
+    /// The help of the command that the parser's text is about. Any other text is returned as it is.
+    static func complete(_ text: String) -> String {
+        let lines = text.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
+        guard let usage = lines.first(where: { $0.hasPrefix("USAGE: warren ") }), text.hasPrefix("OVERVIEW:") else {
+            return text
+        }
+        var command: any ParsableCommand.Type = WarrenCommand.self
+        for word in usage.split(separator: " ").dropFirst(2) {
+            guard let child = command.configuration.subcommands.first(where: { $0.name == word }) else { break }
+            command = child
+        }
+        guard let page = (command as? any Subcommand.Type)?.helpPage else { return text }
+        return (page.exampleLines + [""] + page.droppingUnusedOptions(from: lines)).joined(separator: "\n")
+    }
+
+    private var exampleLines: [String] {
+        [examples.count == 1 ? "EXAMPLE:" : "EXAMPLES:"] + examples.flatMap { ["  # \($0.value)", "  \($0.key)"] }
+    }
+
+    /// The entry of an option begins with two spaces, and goes on in lines that have more.
+    private func droppingUnusedOptions(from lines: [String]) -> [String] {
+        var isDropping = false
+        return lines.filter { line in
+            if !line.hasPrefix("   ") { isDropping = unusedOptions.contains { (line + " ").hasPrefix("  \($0) ") } }
+            return !isDropping
+        }
+    }
+}
+
+/// A command below `warren`.
+protocol Subcommand: ParsableCommand {
+    static var helpPage: HelpPage { get }
+}

@@ -1,0 +1,33 @@
+/// The arguments of a command that takes the addresses of a broker first, and then arguments of its own.
+struct Operands {
+    /// The options of the command, with those addresses.
+    let remote: EndpointOptions
+    /// The command's own arguments.
+    let values: [String]
+
+    /// - Parameters:
+    ///   - names: Those of the required arguments, such as `["QUEUE", "FILE"]`.
+    ///   - more: How many arguments may follow them.
+    /// - Throws: A usage error that names the first missing argument.
+    init(
+        _ words: [String], _ names: [String], more: Int = 0, at remote: EndpointOptions, for use: EndpointOptions.Use
+    ) throws {
+        let hasSpareWord = use == .changing && words.count > names.count
+        let beginsWithAddress = !remote.namesBroker && (hasSpareWord || words.first.map(Self.isAddress) == true)
+        let addresses = max(words.count - names.count - more, beginsWithAddress ? 1 : 0)
+        self.remote = try remote.adding(Array(words.prefix(addresses)), for: use)
+        values = Array(words.dropFirst(addresses))
+        if let missing = names.dropFirst(values.count).first {
+            let address = use == .changing ? "ADDRESS" : "[ADDRESS]"
+            let usage = ([address] + names).joined(separator: " ")
+            let dash = missing == "FILE" ? ", where - is standard input or output" : ""
+            throw Failure("\(missing) is missing; the arguments are \(usage)\(dash)", .usage)
+        }
+    }
+
+    /// Whether a word is clearly an address. A host name with dots is not: files and queues have such names too.
+    static func isAddress(_ word: String) -> Bool {
+        word.lowercased() == "localhost" || word.contains("://") || word.contains(/:[0-9]+$/)
+            || word.contains(/^[0-9]+(\.[0-9]+){3}$/)
+    }
+}

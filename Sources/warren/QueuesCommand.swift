@@ -1,0 +1,182 @@
+import ArgumentParser
+import Foundation
+import WarrenBasics
+import WarrenChanges
+import WarrenConfig
+import WarrenConsoleApp
+import WarrenManagementModel
+import WarrenRemote
+
+/// `warren queues`: the everyday keys of the console, for scripts.
+struct QueuesCommand: Subcommand {
+    static let configuration = CommandConfiguration(
+        commandName: "queues", abstract: "List, declare or purge queues.",
+        discussion: "For everything else that a script may do to a broker, use rabbitmqadmin.",
+        subcommands: [List.self, Declare.self, Purge.self])
+    static let helpPage = HelpPage(examples: [
+        "warren queues list localhost --filter 'ready>0'": "the queues that have ready messages",
+        "warren queues purge localhost orders": "ask, then delete the ready messages of orders",
+    ])
+
+    struct List: AsyncParsableCommand, Subcommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Print the queues, the fullest first.",
+            discussion: """
+                \(EndpointOptions.defaultAddressHelp)
+
+                A filter can compare ready, unacked, total, consumers, in, deliver, type, state, node, policy and more; ? in the \
+                console's Queues panel lists the fields. Dead-letter queues are found by their names, such as '*.dlq ready>0'.
+                """)
+        static let helpPage = HelpPage(
+            examples: ["warren queues list localhost --filter 'billing*.dlq ready>0'": "billing's dead letters"],
+            unusedOptions: [HelpPage.amqp, HelpPage.metrics])
+
+        @Argument(help: EndpointOptions.addressHelp) var addresses: [String] = []
+        @Option(
+            parsing: .unconditional,
+            help: ArgumentHelp(
+                "As after / in the console: part of a name, !exclude, ~regex, ready>1k.", valueName: "text"))
+        var filter = ""
+        @Option(help: "Format of the list.") var format = SnapshotCommand.Format.text
+        @OptionGroup(title: "The broker") var remote: EndpointOptions
+
+        func run() async throws {
+            if let word = addresses.first(where: { $0.contains(where: "*<>~!".contains) }) {
+                throw Failure("'\(word)' is not an address. To filter the list, use --filter '\(word)'", .usage)
+            }
+            let all = try await remote.adding(addresses, for: .reading).snapshot(of: .queues, withAllPages: true)
+            let matching = try Failure.reading("--filter") { try all.keepingQueues(matching: filter) }
+            all.gap.map(Main.warn)
+            if !filter.isEmpty, matching.monitor.queues.value?.items.isEmpty == true {
+                Main.warn("no queue matches the filter")
+            }
+            print(format == .text ? matching.table.joined(separator: "\n") : try matching.json())
+        }
+    }
+
+    struct Declare: AsyncParsableCommand, Subcommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Declare queues.", usage: "warren queues declare [<options>] <address> <queue> ...",
+            discussion: "It asks first only if a new queue would change where messages go.")
+        static let helpPage = HelpPage(
+            examples: [
+                "warren queues declare localhost orders --type quorum --dead-letter-queue": "orders and orders.dlq"
+            ], unusedOptions: [HelpPage.amqp, HelpPage.metrics])
+
+        @Argument(help: Change.wordsHelp) var words: [String] = []
+        @Option(help: "classic, quorum or stream; by default that of the vhost.") var type: String?
+        @Flag(help: "Also declare QUEUE.dlq, for rejected and expired messages.") var deadLetterQueue = false
+        @Option(help: ArgumentHelp("Refuse new messages at this length.", valueName: "number")) var maxLength: Int?
+        @Option(name: .customLong("message-ttl"), help: ArgumentHelp("When a message expires.", valueName: "seconds"))
+        var messageTTL: Int?
+        @Flag(help: "The queue does not survive a restart.") var transient = false
+        @Flag(help: "Delete the queue when its last consumer leaves.") var autoDelete = false
+        @Option(
+            name: .customLong("argument"),
+            help: ArgumentHelp("Any other argument, such as x-expires=60000. Can be repeated.", valueName: "name=value")
+        )
+        var arguments: [String] = []
+        @OptionGroup var change: Change
+
+        func run() async throws {
+            try await change.run(on: words, asksAlways: false) { console, id in
+                var order = QueueOrder(id)
+                order.type = type
+                order.hasDeadLetterQueue = deadLetterQueue
+                order.maxLength = maxLength
+                order.messageTTL = messageTTL
+                order.isDurable = !transient
+                order.isAutoDelete = autoDelete
+                order.arguments = arguments
+                do { return try await console.planDeclaration(of: order) } catch let problem as Form.Problem {
+                    throw Failure("\(problem.field.label): \(problem.text)", .usage)
+                }
+            }
+        }
+    }
+
+    struct Purge: AsyncParsableCommand, Subcommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Delete the ready messages of queues.",
+            usage: "warren queues purge [<options>] <address> <queue> ...",
+            discussion: """
+                It takes exact names in one vhost, never a filter. It says what each purge deletes and asks first. If one of \
+                the queues does not exist or cannot be purged, none is purged.
+                """)
+        static let helpPage = HelpPage(
+            examples: [
+                "warren queues purge localhost orders --dry-run": "say what a purge would delete",
+                "warren queues purge --context test orders --unlock test --yes": "purge without a question",
+            ], unusedOptions: [HelpPage.metrics])
+
+        @Argument(help: Change.wordsHelp) var words: [String] = []
+        @Flag(help: "Save the messages to a file first. The console's U key restores them.") var keepCopy = false
+        @OptionGroup var change: Change
+
+        func run() async throws {
+            try await change.run(on: words, asksAlways: true) { console, id in
+                try await console.planPurge(of: id, keepingCopy: keepCopy)
+            }
+        }
+    }
+
+    /// What declare and purge have in common.
+    struct Change: ParsableArguments {
+        typealias Planning = @Sendable (UnattendedConsole, QueueID) async throws -> UnattendedConsole.Plan
+
+        static let wordsHelp = ArgumentHelp(
+            "The broker's address, unless --context is given, and then the queues.", valueName: "address-queue")
+
+        @Flag(help: "Print what would happen, and change nothing.") var dryRun = false
+        @Flag(help: "Do not ask for confirmation. This does not unlock a broker.") var yes = false
+        @Option(help: EndpointOptions.unlockHelp) var unlock: [String] = []
+        @OptionGroup(title: "The broker") var remote: EndpointOptions
+
+        /// Plans the change of every queue before it makes the first.
+        func run(on words: [String], asksAlways: Bool, _ plan: @escaping Planning) async throws {
+            let operands = try Operands(words, ["QUEUE"], more: words.count, at: remote, for: .changing)
+            try await operands.remote.withEndpoint { _, target in
+                var broker = try target.broker(DisplayOptions.parse([]))
+                if !dryRun {
+                    try target.checkAllowed(unlock: unlock)
+                    broker.settings.lock = .open
+                }
+                let queues = operands.values.map { QueueID(vhost: target.vhost ?? "/", name: $0) }.uniqued()
+                let risk = "a copy may have messages that are still in their queue"
+                try await StopSignals.run(cleaningUpWithin: .seconds(15), else: risk) { [broker] in
+                    let console = UnattendedConsole(
+                        broker, actionLog: .standard(environment: ProcessInfo.processInfo.environment))
+                    defer { console.close() }
+                    do {
+                        var plans: [UnattendedConsole.Plan] = []
+                        for queue in queues { plans.append(try await plan(console, queue)) }
+                        try await confirm(plans, of: queues, on: broker.endpoints[0].address, asksAlways: asksAlways)
+                        for plan in plans where !dryRun {
+                            Main.standardOutput(try await console.carryOut(plan).visible)
+                        }
+                    } catch let refusal as UnattendedConsole.Refusal {
+                        throw Failure(refusal.description, .no)
+                    }
+                }
+            }
+        }
+
+        /// Prints the plans that are worth reading, and asks. A queue whose name must be typed has a question of its own.
+        private func confirm(
+            _ plans: [UnattendedConsole.Plan], of queues: [QueueID], on address: String, asksAlways: Bool
+        ) async throws {
+            let refusal = "nothing was changed"
+            var needsQuestion = false
+            for (plan, queue) in zip(plans, queues) where dryRun || asksAlways || !plan.isHarmless {
+                let head = "Queue \(queue.name) in vhost \(queue.vhost) on \(address)"
+                let text = ([head] + plan.sentences.map { "    " + $0 }).map(\.visible).joined(separator: "\n")
+                if dryRun { Main.standardOutput(text) } else { Main.standardError(text) }
+                guard !dryRun, !yes else { continue }
+                needsQuestion = needsQuestion || !plan.needsTypedName
+                if plan.needsTypedName { try await Confirmation.ask(typing: queue.name, orFailWith: refusal) }
+            }
+            if dryRun { Main.warn("this was a dry run, so nothing was changed") }
+            if needsQuestion { try await Confirmation.ask(orFailWith: refusal) }
+        }
+    }
+}

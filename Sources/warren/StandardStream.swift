@@ -1,0 +1,70 @@
+import Foundation
+import WarrenConfig
+
+/// `-` in place of a file's name: standard input or standard output.
+enum StandardStream {
+    static let name = "-"
+    static let inputPath = "/dev/stdin"
+
+    /// The path at which to read the file that the user has named.
+    ///
+    /// Warren reads its files more than once, which a pipe does not allow. So standard input is replaced by a copy of itself,
+    /// in a file without a name.
+    static func path(toRead file: String) throws(Failure) -> String {
+        guard file == name else { return file }
+        let directory = try TemporaryDirectory()
+        let copy = directory.url.appending(path: "input")
+        do {
+            let handle: FileHandle
+            do {
+                defer { directory.remove() }
+                try Data().write(to: copy)
+                handle = try FileHandle(forUpdating: copy)
+            }
+            try transfer(from: .standardInput, to: handle)
+            guard dup2(handle.fileDescriptor, STDIN_FILENO) >= 0 else { throw POSIXError(.EBADF) }
+        } catch {
+            throw Failure("standard input cannot be copied to a temporary file: \(error.systemReason)", .ioError)
+        }
+        return inputPath
+    }
+
+    /// Lets `write` create a temporary file, and prints what it has written, also if it then fails.
+    static func printFile(writtenBy write: (_ path: String) async throws -> Void) async throws {
+        let directory = try TemporaryDirectory()
+        defer { directory.remove() }
+        let file = directory.url.appending(path: "standard-output")
+        let result = await Result { try await write(file.path(percentEncoded: false)) }
+        if let handle = try? FileHandle(forReadingFrom: file) {
+            do { try transfer(from: handle, to: .standardOutput) } catch {
+                throw Failure("standard output cannot be written: \(error.systemReason)", .ioError)
+            }
+        }
+        try result.get()
+    }
+
+    private static func transfer(from source: FileHandle, to target: FileHandle) throws {
+        while let piece = try source.read(upToCount: 1 << 20), !piece.isEmpty { try target.write(contentsOf: piece) }
+    }
+}
+
+/// A new directory that only the user can read.
+struct TemporaryDirectory {
+    let url = FileManager.default.temporaryDirectory.appending(path: "warren-\(UUID().uuidString)")
+
+    init() throws(Failure) {
+        do {
+            try FileManager.default.createDirectory(
+                at: url, withIntermediateDirectories: false, attributes: [.posixPermissions: 0o700])
+        } catch {
+            throw Failure(
+                "\(url.path()) cannot be created: \(error.systemReason). Set TMPDIR to another place", .ioError)
+        }
+    }
+
+    func remove() {
+        do { try FileManager.default.removeItem(at: url) } catch {
+            Main.warn("\(url.path()) cannot be removed: \(error.systemReason)")
+        }
+    }
+}
