@@ -12,7 +12,7 @@ package struct ClusterObserver: Sendable {
     /// A node that is only slow may not answer for this long.
     private static let maxDelay = 5_000.0
     /// A node that responds again is found by its peers within this time, or else missed by them.
-    private static let rejoinTime = 4_000.0
+    private static let rejoinTime = NodeEvidence.reconnectTime + 2_000
     /// An uptime is that of the last statistics, so the start that it gives may be off by up to this much.
     private static let startError = 15_000.0
 
@@ -225,7 +225,8 @@ package struct ClusterObserver: Sendable {
         if node.isServing, now - last.notedAt > Self.maxSilence, evidence.isMissed(node.name, after: last.at) {
             return "is missed by some of the nodes that were asked"
         }
-        if [.down, .stopped, .silent].contains(node.state), now - last.notedAt > Self.rejoinTime,
+        let awaitedSince = max(last.notedAt, evidence.answeringSince(node.name) ?? 0)
+        if [.down, .stopped, .silent].contains(node.state), now - awaitedSince > Self.rejoinTime,
             evidence.lastSign(of: node.name) > last.at
         {
             return "responds again, but is not yet known to have rejoined its peers"

@@ -17,6 +17,8 @@ extension NodeEvidence {
 
     /// Of two answers that are closer than this, it is not known which one shows the earlier state.
     private static let margin = 500.0
+    /// How long a node that answers again may take to reach the others.
+    static let reconnectTime = 4_000.0
     /// How long a node that has returned may take to join the others and to start its members.
     private static let joinTime = 10_000.0
     private static let outOfService = "reports that it is not in service"
@@ -189,7 +191,7 @@ extension NodeEvidence {
                 return Verdict(state: .starting, since: pulse.since, seenAt: pulse.askedAt, evidence: Self.outOfService)
             }
             // A node that has just returned answers before it has joined the others.
-            let isJoining = old.isAway && old.state != .cutOff && last.from - pulse.since < Self.joinTime
+            let isJoining = old.isAway && old.state != .cutOff && last.from - pulse.since < Self.reconnectTime
             verdict.evidence = "answers this console, but not \(observer)"
             return hasAnswered(name, during: misses) && !isJoining ? verdict : nil
         }
@@ -207,7 +209,9 @@ extension NodeEvidence {
 
     /// Whether, just before a report was asked for, some node was missed while this one was still found.
     private func wasAnotherMissed(than name: String, before report: Report) -> Bool {
-        reports.contains { $0.from < report.from && $0.to > report.from - Self.waitTime && $0.hasMiss && $0.finds(name) }
+        reports.contains {
+            $0.from < report.from && $0.to > report.from - Self.waitTime && $0.hasMiss && $0.finds(name)
+        }
     }
 
     /// A node that reaches no majority, and one that only such nodes miss.
@@ -317,6 +321,9 @@ extension NodeEvidence {
     func isMissed(_ name: String, after time: Double) -> Bool {
         reports.contains { $0.from > time && $0.isOfMajority && $0.misses(name) }
     }
+
+    /// Since when a node has answered the console's heartbeats; nil if it does not.
+    func answeringSince(_ name: String) -> Double? { pulses[name].flatMap { $0.fails ? nil : $0.since } }
 
     // MARK: Links
 
