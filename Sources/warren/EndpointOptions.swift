@@ -21,7 +21,7 @@ struct EndpointOptions: ParsableArguments {
     // Each help has one line at 80 columns, so that `warren --help` fits 40 lines.
     @Option(
         name: .customLong("connect"),
-        help: ArgumentHelp("Same as the address argument; one per node.", valueName: "address"))
+        help: ArgumentHelp("Same as the address argument; one per node.", valueName: "address", visibility: .hidden))
     var addresses: [String] = []
 
     @Option(

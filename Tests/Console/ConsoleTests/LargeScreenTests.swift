@@ -70,7 +70,9 @@ func largerScreenShowsMore(size: Size) throws {
         guard states[0].dialog == nil else { continue }
         let large = states[1].lines.joined(separator: "\n")
         // A large screen spells the short heads and flags out.
-        let whole = ColumnWords.whole.merging(["AE": "alternate"]) { head, _ in head }
+        let whole = ColumnWords.whole.merging(["AE": "alternate", "rate": "confirmed", "queues": "Queues"]) { head, _ in
+            head
+        }
         let missing = states[0].words.filter {
             !large.contains($0) && !hints.contains($0) && whole[String($0)].map(large.contains) != true
         }

@@ -22,7 +22,7 @@ struct FailoverPanelTests {
         try terminal.press("Enter")
         try await terminal.wait(forText: "on rabbit1@localhost  members 3/3")
         try terminal.press("7")
-        try await terminal.wait(forText: "p starts a probe")
+        try await terminal.wait(forText: "P starts a probe")
         try await terminal.wait(for: "rabbit1 leads") {
             FailoverScreen.lane("rabbit1@localhost", on: $0)?.last == "LEADER"
         }

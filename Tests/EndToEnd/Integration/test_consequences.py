@@ -269,7 +269,7 @@ def test_messages_that_were_sent_back_from_a_file_are_not_restored_with_its_rest
     place.publish("error", 19, headers={"NServiceBus.FailedQ": "sales"})
     place.publish("error", 1, headers={"NServiceBus.FailedQ": "retired"})
     with place.console("error") as console:
-        for keys, text in [(["m"], "at most"), (["10", "\r"], "holds 10"), (["X"], "Remove all"), (["error", "\r"], "20 messages exist only"),
+        for keys, text in [(["m"], "at most"), (["10", "", "\r"], "holds 10"), (["X"], "Remove all"), (["error", "\r"], "20 messages exist only"),
                            (["", "*", "M"], "19 to sales"), (["\r"], "1 message exists only"), (["A"], "are published"), (["y"], "1 message restored")]:
             console.press(*keys)
             console.expect(text)

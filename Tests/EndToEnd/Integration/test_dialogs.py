@@ -15,7 +15,8 @@ from terminal import Console
 
 BACKLOG, DEAD_LETTERS = 300, 20
 CTRL_D, CLEAR, UP, DOWN, ESC = "\x04", "\x15", "\x1bOA", "\x1bOB", "\x1b"
-SUBMIT = ["\r"]
+# The pause lets the form show what the change will do.
+SUBMIT = ["", "\r"]
 # The words with which a dialog announces a loss.
 LOSS = re.compile(r"will be deleted|Deletes the queue with|are deleted permanently|drops (about )?\d+ message|drop every message|are lost, not|will drop")
 NOT_ON_RABBITMQ_4_3 = {

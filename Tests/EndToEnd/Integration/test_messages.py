@@ -33,7 +33,7 @@ def on_every_broker(test):
 def browse(console, held):
     console.press("m")
     console.expect("Look at the messages")
-    console.press(f"{held}\r")
+    console.press(str(held), "\r")
     console.expect(f"holds {held:,} ", "send back")
 
 
@@ -83,13 +83,13 @@ def test_dead_letters_of_three_causes_are_sent_back_dropped_and_saved_by_keys(pl
     with place.console("letters") as console:
         browse(console, total)
         console.expect(f"{counts['orders']:,} rejected from orders: card declined", f"{counts['mail']:,} expired from mail")
-        console.press("\t", "g", "M", "\r")
+        console.press("\t", "g", "M", "", "\r")
         console.expect(f"{counts['orders']:,} messages moved")
         console.press("g", "\x04")
         console.expect(f"{counts['mail']:,} messages: expired from mail")
         console.press("y")
         console.expect(f"{counts['mail']:,} messages dropped")
-        console.press("E", f"{file}\r")
+        console.press("E", str(file), "\r")
         console.expect(f"{counts['audit']:,} messages saved")
         console.press("q")
         assert console.status() == 0
@@ -115,7 +115,7 @@ def test_without_a_copy_a_queue_with_a_delivery_limit_of_one_is_read_only_after_
     assert "No copy is kept" in refused.stderr
     with place.console("fragile") as console:
         for is_typed in False, False, True:
-            console.press("m", "\r")
+            console.press("m", "", "\r")
             console.expect("Type the queue's name")
             console.press(*(["fragile", "\r"] if is_typed else ["y", "\r", "\x1b", "\x1b"]))
         console.expect("holds 1 ", "send back")
@@ -246,7 +246,7 @@ def test_without_amqp_a_queue_is_viewed_through_management(new_place, warren):
     with Console(place.folder, place.binary, "--context", place.vhost, "--amqp", "amqp://127.0.0.1:1") as console:
         console.press("2")
         console.expect("orders")
-        console.press("m", "\r")
+        console.press("m", "", "\r")
         console.expect("view only", "headers may differ", "the body")
     assert place.ready("orders") == 1
 

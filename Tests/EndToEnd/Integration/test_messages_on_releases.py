@@ -101,7 +101,7 @@ def test_held_messages_outlast_the_token_of_their_connection(new_rabbitmq, new_p
     place.declare("jobs", "quorum")
     fill(place, "jobs", 3)
     with place.console("jobs") as console:
-        console.press("m", "\r")
+        console.press("m", "", "\r")
         console.expect("holds 3")
         console.press("", wait=2.5 * seconds)
         assert place.ready("jobs") == 0
