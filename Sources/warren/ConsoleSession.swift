@@ -32,7 +32,8 @@ struct ConsoleSession {
         try await Self.onScreen { [contexts] in
             var options = ConsoleOptions(actionLog: log)
             options.otherBrokers = { other throws(EndpointError) in try await other.definitions() }
-            (options.drills, options.recording) = (ScratchCluster(), writer)
+            options.drills = ScratchCluster()
+            options.recording = writer
             options.tellAfterwards = Main.warn
             return try ConsoleRunner(broker: first, options: options, open: contexts.open).run()
         }

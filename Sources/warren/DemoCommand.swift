@@ -58,11 +58,13 @@ struct DemoCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
         running.countClients { workload.counts }
         var endpoint = running.endpoint
         endpoint.onPurge = { vhost, queue in if vhost == "/" { workload.purged(queue) } }
-        (settings.amqpAddress, settings.copiesOwner) = (running.amqpDescription, broker.identity)
+        settings.amqpAddress = running.amqpDescription
+        settings.copiesOwner = broker.identity
         var embedded = ConsoleBroker(
             endpoints: [endpoint], settings: settings, interval: display.interval ?? .seconds(1),
             mover: try running.mover(), drills: try running.drills())
-        (embedded.onTimeline, embedded.onPurgeWithCopy) = (workload.timeline, endpoint.onPurge)
+        embedded.onTimeline = workload.timeline
+        embedded.onPurgeWithCopy = endpoint.onPurge
         embedded.onConversion = workload.converting
         embedded.onFrame = workload.frameDrawn
         let end = await Result {

@@ -167,7 +167,8 @@ struct DrillCommand: Subcommand {
         private func target() throws -> (DrillTarget?, [RemoteEndpoint]) {
             guard !uris.isEmpty else { return (nil, []) }
             var environment = ProcessInfo.processInfo.environment
-            let (user, password) = (environment[Credentials.userVariable], environment[Credentials.passwordVariable])
+            let user = environment[Credentials.userVariable]
+            let password = environment[Credentials.passwordVariable]
             let nodes = try Failure.reading("--uri") {
                 try AMQPURI.read(
                     uris, user: user ?? "guest", password: password ?? "guest", allowsInsecure: remote.insecure,
@@ -176,9 +177,8 @@ struct DrillCommand: Subcommand {
             }
             if Set(nodes.map(\.virtualHost)).count > 1 { throw Failure("every --uri must use the same vhost", .usage) }
             // The management API has the same users.
-            (environment[Credentials.userVariable], environment[Credentials.passwordVariable]) = (
-                nodes[0].user, nodes[0].password
-            )
+            environment[Credentials.userVariable] = nodes[0].user
+            environment[Credentials.passwordVariable] = nodes[0].password
             var plan = RemoteTarget.Plan(nil, environment: environment)
             (plan.urls, plan.allowsInsecure, plan.warn) = (management, remote.insecure, Main.warn)
             plan.tls = ClientTLSFiles(

@@ -139,8 +139,14 @@ struct EndpointOptions: ParsableArguments {
         }
         var plan = RemoteTarget.Plan(found, environment: environment)
         if let user = login.user { plan.environment[Credentials.userVariable] = user }
-        if !amqpAddresses.isEmpty { (plan.amqpURLs, plan.amqpName) = (amqpAddresses, "--amqp") }
-        if !metricsAddresses.isEmpty { (plan.metricsURLs, plan.metricsName) = (metricsAddresses, "--metrics") }
+        if !amqpAddresses.isEmpty {
+            plan.amqpURLs = amqpAddresses
+            plan.amqpName = "--amqp"
+        }
+        if !metricsAddresses.isEmpty {
+            plan.metricsURLs = metricsAddresses
+            plan.metricsName = "--metrics"
+        }
         plan.allowsInsecure = plan.allowsInsecure || insecure
         (plan.warn, plan.vhost) = (Main.warn, vhost ?? found?.vhost)
         if let cacertfile { plan.tls.authorities = cacertfile }

@@ -147,7 +147,8 @@ struct MessagesCommand: Subcommand {
                 return try await options.run { MoveOrder(from: QueueID(vhost: $0, name: queue), to: .origin) }
             }
             let parts = to.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
-            let (context, name) = (parts.count == 2 && !parts[0].isEmpty ? parts[0] : nil, parts[parts.count - 1])
+            let context = parts.count == 2 && !parts[0].isEmpty ? parts[0] : nil
+            let name = parts[parts.count - 1]
             if name.isEmpty { throw Failure("--to requires a queue name", .usage) }
             if context == nil, toVhost == nil, name === queue { throw Failure("--to must name another queue", .usage) }
             var other: RemoteTarget?
@@ -237,7 +238,8 @@ struct MessagesCommand: Subcommand {
                 var destination: MessageMover.Destination?
                 var place = "Queue \(order.from.name) in vhost \(order.from.vhost) on \(endpoint.address)"
                 if other != nil || otherVhost != nil {
-                    let (far, farVhost) = (other ?? target, otherVhost ?? order.from.vhost)
+                    let far = other ?? target
+                    let farVhost = otherVhost ?? order.from.vhost
                     let farEndpoint = far.endpoints[try await RemoteEndpoint.firstOverview(of: far.endpoints).place]
                     destination = MessageMover.Destination(far.mover, at: farEndpoint, vhost: farVhost)
                     place += "; the target is in vhost \(farVhost) on \(farEndpoint.address)"
@@ -269,7 +271,8 @@ struct MessagesCommand: Subcommand {
 
         /// Says what will happen, and asks unless `--yes` was given. With `--yes`, only an order with warnings is described.
         private func ask(_ plan: MovePlan, place: String, adding more: [String] = []) async throws {
-            let (notice, order) = (MoveNotice(plan), plan.order)
+            let notice = MoveNotice(plan)
+            let order = plan.order
             if yes, notice.warnings.isEmpty { return }
             var lines = [
                 "\(place).", order.isLook ? "The messages must be read to find their origins." : order.summary,

@@ -40,7 +40,8 @@ struct WarrenCommand: AsyncParsableCommand {
                     ?? "'\(path)--help' lists them." + (command == Self.self ? " " + EndpointOptions.advice(word) : "")
                 throw Failure("there is no subcommand '\(word)'. \(advice)", .usage)
             }
-            (command, path) = (child, path + word + " ")
+            command = child
+            path = path + word + " "
         }
     }
 }

@@ -17,7 +17,10 @@ package struct ListenError: Error, Hashable, CustomStringConvertible, Sendable {
     package let reason: String
 
     package init(host: String, port: Int, isTaken: Bool, reason: String) {
-        (self.host, self.port, self.isTaken, self.reason) = (host, port, isTaken, reason)
+        self.host = host
+        self.port = port
+        self.isTaken = isTaken
+        self.reason = reason
     }
 
     /// What happened and where.

@@ -117,7 +117,8 @@ package final class NodeDriver: NodeLoop, @unchecked Sendable {
         for handler in closing { handler.abort() }  // order-free: each by itself
         node?.abandon(now: now)
         node = nil
-        (beforeTick, afterTick) = (nil, nil)
+        beforeTick = nil
+        afterTick = nil
         storageFailure.withLockedValue { $0.end() }
         defer { storage = nil }
         return storage

@@ -28,7 +28,9 @@ struct ReadPacing {
     /// Returns whether to pause before the next read.
     mutating func shouldPause(afterReading publishes: UInt64?, at now: UInt64) -> Bool {
         guard let publishes else {
-            (lead, lastRead, wasPaused) = (0, now, false)
+            lead = 0
+            lastRead = now
+            wasPaused = false
             return false
         }
         lead >>= now / Self.halfLifeNanoseconds - lastRead / Self.halfLifeNanoseconds

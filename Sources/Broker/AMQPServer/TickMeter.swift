@@ -13,7 +13,8 @@ struct TickMeter {
     mutating func tickBegins(at now: Instant) { begun = (now, Self.waitedForProcessor) }
 
     mutating func tickEnds(at now: Instant) {
-        let (taken, waited) = (now.nanoseconds - begun.at.nanoseconds, max(Self.waitedForProcessor, begun.waited))
+        let taken = now.nanoseconds - begun.at.nanoseconds
+        let waited = max(Self.waitedForProcessor, begun.waited)
         longest = max(longest ?? 0, taken - min(taken, waited - begun.waited))
     }
 

@@ -29,7 +29,8 @@ extension EmbeddedBroker {
 
         /// The other options can be set afterwards.
         public init(nodes: Int = 1, allowsFaults: Bool = false) {
-            (self.nodes, self.allowsFaults) = (nodes, allowsFaults)
+            self.nodes = nodes
+            self.allowsFaults = allowsFaults
         }
 
         var problem: String? {
@@ -53,7 +54,9 @@ extension EmbeddedBroker {
 
         /// Both files are in PEM format. The certificate's file may have its chain after it.
         public init(certificateFile: String, keyFile: String, port: Int = 0) {
-            (self.certificateFile, self.keyFile, self.port) = (certificateFile, keyFile, port)
+            self.certificateFile = certificateFile
+            self.keyFile = keyFile
+            self.port = port
         }
     }
 }

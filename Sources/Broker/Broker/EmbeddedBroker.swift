@@ -24,8 +24,11 @@ public struct EmbeddedBroker: Sendable {
     public static func start(_ options: Options = Options()) async throws(Failure) -> EmbeddedBroker {
         if let problem = options.problem { throw Failure(description: problem) }
         return try await translatingErrors {
-            var (ports, management) = (BrokerPorts(), ManagementSettings())
-            (ports.amqp, ports.http, ports.amqps) = (options.amqpPort, options.managementPort, options.tls?.port)
+            var ports = BrokerPorts()
+            var management = ManagementSettings()
+            ports.amqp = options.amqpPort
+            ports.http = options.managementPort
+            ports.amqps = options.tls?.port
             management.tls = try options.tls.map {
                 try ServerTLS(TLSOptions(certificate: $0.certificateFile, key: $0.keyFile))
             }
@@ -119,8 +122,10 @@ extension EmbeddedBroker {
         public let node: String?
 
         init(_ queue: QueueInfo) {
-            (ready, unacknowledged) = (queue.messagesReady, queue.messagesUnacknowledged)
-            (consumers, node) = (queue.consumers, queue.leader ?? queue.node)
+            ready = queue.messagesReady
+            unacknowledged = queue.messagesUnacknowledged
+            consumers = queue.consumers
+            node = queue.leader ?? queue.node
         }
     }
 }

@@ -23,7 +23,8 @@ struct BrowserGuard: RouterMiddleware {
     func handle(
         _ request: Request, context: Context, next: (Request, Context) async throws -> Response
     ) async throws -> Response {
-        let (origin, contentType) = (request.headers[.origin], request.headers[.contentType])
+        let origin = request.headers[.origin]
+        let contentType = request.headers[.contentType]
         if let refusal = refusal(authority: request.head.authority, origin: origin, contentType: contentType) {
             throw refusal
         }

@@ -31,9 +31,15 @@ struct ListOrder {
         init(_ value: WrittenJSON?) {
             guard let value, let first = value.bytes.first else { return }
             switch Unicode.Scalar(first) {
-            case "f", "n", "t": (rank, bytes) = (1, value.bytes)
-            case "{", "[": (rank, bytes) = (2, value.bytes)
-            case "\"": (rank, bytes) = (3, value.bytes.dropFirst().dropLast())
+            case "f", "n", "t":
+                rank = 1
+                bytes = value.bytes
+            case "{", "[":
+                rank = 2
+                bytes = value.bytes
+            case "\"":
+                rank = 3
+                bytes = value.bytes.dropFirst().dropLast()
             default: number = Double(String(decoding: value.bytes, as: UTF8.self)) ?? 0
             }
         }

@@ -41,7 +41,8 @@ extension ManagementAPI {
         func ending(_ ends: [Int]) -> [String] { ends.filter { Double($0) < limit }.map(Self.time) }
         guard let tls else { return try .json(CertificateCheck(status: "ok")) }
         let expiry = tls.expiry
-        let (certificates, authorities) = (ending(expiry.certificates), ending(expiry.authorities))
+        let certificates = ending(expiry.certificates)
+        let authorities = ending(expiry.authorities)
         if certificates.isEmpty, authorities.isEmpty { return try .json(CertificateCheck(status: "ok")) }
         let overview = try await overviewWithListeners()
         let expired = overview.listeners

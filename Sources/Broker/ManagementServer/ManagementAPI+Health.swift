@@ -106,7 +106,8 @@ extension ManagementAPI {
     /// Declares the queue "aliveness-test", publishes a message to it, and takes a message from it. The queue stays, as
     /// in RabbitMQ.
     func testAliveness(_ request: APIRequest) async throws -> APIReply {
-        let (vhost, queue) = (try request.parameter("vhost"), "aliveness-test")
+        let vhost = try request.parameter("vhost")
+        let queue = "aliveness-test"
         return try await check { _ in
             try await find(vhost: vhost)
             try await endpoint.declareQueue(vhost: vhost, name: queue, settings: QueueSettings(durable: false))

@@ -38,11 +38,14 @@ extension ManagementAPI {
     /// Adds the figures of the process to the running nodes. All nodes of a cluster share them.
     func withProcess(_ nodes: [NodeInfo]) -> [NodeInfo] {
         guard endpoint is any NodeInspecting else { return nodes }
-        let (open, most) = (OpenFiles.count, OpenFiles.maxCounts)
+        let open = OpenFiles.count
+        let most = OpenFiles.maxCounts
         return nodes.map { node in
             guard node.running == true else { return node }
             var node = node
-            (node.fdUsed, node.fdTotal, node.socketsTotal) = (open, most?.files, most?.sockets)
+            node.fdUsed = open
+            node.fdTotal = most?.files
+            node.socketsTotal = most?.sockets
             node.processors = ProcessInfo.processInfo.activeProcessorCount
             node.processID = String(ProcessInfo.processInfo.processIdentifier)
             return node

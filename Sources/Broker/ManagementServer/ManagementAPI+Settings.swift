@@ -115,7 +115,8 @@ extension ManagementAPI {
 
     /// The parameters with the component, the vhost and the name that the path has.
     private func findParameters(_ request: APIRequest) async throws -> [ParameterInfo] {
-        let (component, name) = (request.parameters["component"], request.parameters["name"])
+        let component = request.parameters["component"]
+        let name = request.parameters["name"]
         return try await endpoint.settings(
             [.vhostLimit, .operatorPolicy], vhost: request.parameters["vhost"], name: nil
         )

@@ -66,7 +66,8 @@ extension ManagementAPI {
             user.passwordHash = ""
         } else if user.passwordHash == Self.hidden {
             guard let known else { throw APIFailure.bad("this password_hash is hidden: take it from /api/definitions") }
-            (user.passwordHash, user.hashingAlgorithm) = (known.passwordHash, known.hashingAlgorithm)
+            user.passwordHash = known.passwordHash
+            user.hashingAlgorithm = known.hashingAlgorithm
         }
         try await endpoint.set([.user(user)])
         return known == nil ? .created : .done

@@ -43,7 +43,8 @@ struct ManagementAPI: Sendable {
     /// The API without the limits of the request's user. A health check must also judge queues that the user cannot see.
     var unrestricted: ManagementAPI {
         var api = self
-        (api.endpoint, api.account) = (wholeEndpoint, nil)
+        api.endpoint = wholeEndpoint
+        api.account = nil
         return api
     }
 
@@ -72,10 +73,12 @@ struct ManagementAPI: Sendable {
 
     /// Without an account nothing is checked.
     func answer(_ request: APIRequest, by route: Route, for account: Account?) async throws -> APIReply {
-        var (api, request) = (self, request)
+        var api = self
+        var request = request
         if let account {
             request.user = account.user.name
-            (api.endpoint, api.account) = (endpoint.acting(as: account), account)
+            api.endpoint = endpoint.acting(as: account)
+            api.account = account
             try await api.authorize(account, for: route.need, vhost: request.parameters["vhost"])
         }
         let reply = try await route.answer(api)(request)

@@ -86,7 +86,8 @@ struct ManagementChannel: HTTPChannelHandler {
 
     /// "Sun, 06 Nov 1994 08:49:37 GMT" (RFC 9110 §5.6.7).
     static func date(_ seconds: time_t) -> String {
-        var (seconds, utc) = (seconds, tm())
+        var seconds = seconds
+        var utc = tm()
         gmtime_r(&seconds, &utc)
         var text = [UInt8](repeating: 0, count: 32)
         let count = strftime_l(&text, text.count, "%a, %d %b %Y %T GMT", &utc, english)

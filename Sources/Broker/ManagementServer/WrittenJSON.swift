@@ -30,7 +30,10 @@ struct WrittenJSON {
         let inner = bytes.dropFirst().dropLast()
         guard !inner.isEmpty else { return [] }
         var parts: [ArraySlice<UInt8>] = []
-        var (start, depth, isText, isEscaped) = (inner.startIndex, 0, false, false)
+        var start = inner.startIndex
+        var depth = 0
+        var isText = false
+        var isEscaped = false
         for place in inner.indices {
             switch inner[place] {
             case _ where isEscaped: isEscaped = false

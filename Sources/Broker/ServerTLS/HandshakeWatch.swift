@@ -57,7 +57,8 @@ final class HandshakeWatch: ChannelInboundHandler {
         let pipeline = context.pipeline.syncOperations
         var client = ClientTLS(version: try pipeline.nioSSL_tlsVersion() == .tlsv12 ? "tlsv1.2" : "tlsv1.3")
         if let certificate = try pipeline.nioSSL_peerCertificate() {
-            let (begin, end) = (Int(certificate.notValidBefore), Int(certificate.notValidAfter))
+            let begin = Int(certificate.notValidBefore)
+            let end = Int(certificate.notValidAfter)
             // TLS does not verify the certificate again when a client resumes a session.
             if end.isPast { return refuse("its certificate has expired at \(end.isoTime)", context) }
             let (issuer, subject) = try DistinguishedName.names(ofCertificate: certificate.toDERBytes())

@@ -197,9 +197,11 @@ package final class ClientChannel: @unchecked Sendable {
     private func readGetOK(_ payload: UnsafeRawBufferPointer) throws(WireError) -> Method {
         var reader = WireReader(payload)
         _ = try reader.readUInt32()
-        let (tag, isRedelivered) = (try reader.readUInt64(), try reader.readUInt8() != 0)
+        let tag = try reader.readUInt64()
+        let isRedelivered = try reader.readUInt8() != 0
         var rest = reader
-        let (exchange, key) = (try reader.readShortBytes(), try reader.readShortBytes())
+        let exchange = try reader.readShortBytes()
+        let key = try reader.readShortBytes()
         let method = BasicGetOK(
             deliveryTag: tag, redelivered: isRedelivered, exchange: String(decoding: exchange, as: UTF8.self),
             routingKey: String(decoding: key, as: UTF8.self), messageCount: try reader.readUInt32())

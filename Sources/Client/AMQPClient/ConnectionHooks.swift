@@ -8,7 +8,8 @@ package final class ConnectionHooks: Hashable, Sendable {
 
     /// Both closures may be called from any thread.
     package init(obstacle: @escaping @Sendable () -> String?, token: (@Sendable () async -> String?)? = nil) {
-        (self.obstacle, self.token) = (obstacle, token)
+        self.obstacle = obstacle
+        self.token = token
     }
 
     /// Closures cannot be compared, so only the same object is equal.

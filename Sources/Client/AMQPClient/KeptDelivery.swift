@@ -19,7 +19,10 @@ package struct KeptDelivery: Sendable {
     /// A delivery made from a saved or listed message. `header` is the payload of a content header. The exchange and the
     /// routing key are cut to 255 bytes each.
     package init(tag: UInt64, exchange: String, routingKey: [UInt8], header: [UInt8], body: [UInt8]) {
-        (self.tag, isRedelivered, self.header, self.body) = (tag, false, header, body)
+        self.tag = tag
+        isRedelivered = false
+        self.header = header
+        self.body = body
         address = [Array(exchange.utf8), routingKey].flatMap { [UInt8(clamping: $0.count)] + $0.prefix(255) }
     }
 

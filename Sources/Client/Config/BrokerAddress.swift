@@ -32,7 +32,9 @@ extension BrokerAddress {
     package init(url: String) {
         let parts = URLComponents(string: url)
         name = (parts?.encodedHost ?? "") + (parts?.port.map { ":\($0)" } ?? "")
-        (urls, isWhole, lacksPlainHTTP) = ([url], true, false)
+        urls = [url]
+        isWhole = true
+        lacksPlainHTTP = false
     }
 
     /// Without a scheme, this machine is asked over HTTP first. Another machine is asked over HTTPS, and over HTTP only
@@ -41,7 +43,8 @@ extension BrokerAddress {
     /// - Throws: If the text is no address of a management API.
     package init(_ text: String, allowsInsecure: Bool) throws(Invalid) {
         let pieces = text.split(separator: "://", maxSplits: 1, omittingEmptySubsequences: false)
-        let (scheme, rest) = (pieces.count == 2 ? pieces[0].lowercased() : nil, pieces.last ?? "")
+        let scheme = pieces.count == 2 ? pieces[0].lowercased() : nil
+        let rest = pieces.last ?? ""
         if scheme == "amqp" || scheme == "amqps" {
             let host = Self.withoutLogin(rest).prefix { !"/?#".contains($0) }.replacing(/:[0-9]*$/, with: "")
             throw Invalid(

@@ -12,7 +12,10 @@ package struct FileError: Error, Hashable, Sendable, CustomStringConvertible {
     package var reason: String
 
     package init(file: String? = nil, line: Int? = nil, field: String? = nil, reason: String) {
-        (self.file, self.line, self.field, self.reason) = (file, line, field, reason)
+        self.file = file
+        self.line = line
+        self.field = field
+        self.reason = reason
     }
 
     /// A text without control characters. The reason comes first, because the end may be cut:

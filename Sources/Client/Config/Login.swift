@@ -3,7 +3,10 @@ package struct Login: Hashable, Sendable, CustomStringConvertible, CustomReflect
     package let user: String
     package let password: String
 
-    package init(user: String, password: String) { (self.user, self.password) = (user, password) }
+    package init(user: String, password: String) {
+        self.user = user
+        self.password = password
+    }
 
     /// The user alone.
     package var description: String { "\(user):***" }

@@ -29,7 +29,8 @@ package enum LoginPrompt {
     /// Reads byte by byte: a buffer would take keys that are meant for the console.
     private static func line(after question: String) -> String? {
         FileHandle.standardError.write(Data(question.withoutControls.utf8))
-        var (bytes, byte) = ([UInt8](), UInt8(0))
+        var bytes = [UInt8]()
+        var byte = UInt8(0)
         while true {
             let count = Foundation.read(STDIN_FILENO, &byte, 1)
             if count < 0, errno == EINTR { continue }

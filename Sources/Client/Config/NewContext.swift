@@ -9,7 +9,10 @@ package struct NewContext: Hashable, Sendable {
     package var user = "", authorities = "", tunnelCommand = ""
     package var isReadOnly = false, isInsecure = false
 
-    package init(name: String, urls: [String]) { (self.name, self.urls) = (name, urls) }
+    package init(name: String, urls: [String]) {
+        self.name = name
+        self.urls = urls
+    }
 
     /// The context as a later start reads it.
     ///

@@ -83,7 +83,8 @@ package final class Tunnel: Sendable {
     }
 
     private func keepOpen(_ first: TunnelProcess) async {
-        var (process, pause) = (Optional(first), Self.pauses.lowerBound)
+        var process = Optional(first)
+        var pause = Self.pauses.lowerBound
         while true {
             if let running = process.take() {
                 let since = ContinuousClock.now
@@ -108,7 +109,8 @@ package final class Tunnel: Sendable {
                 description: "the tunnel's port \(taken) is in use; stop the program that listens there, or choose "
                     + "another port in the context's address and tunnel_command")
         }
-        let (process, deadline) = (TunnelProcess(command), ContinuousClock.now + Self.startLimit)
+        let process = TunnelProcess(command)
+        let deadline = ContinuousClock.now + Self.startLimit
         let awaited = ports.awaited.map(\.description).joined(separator: " or ")
         while !process.hasEnded {
             if ports.awaited.contains(where: \.isOpen) {
@@ -217,7 +219,8 @@ private final class TunnelProcess: Sendable {
     /// Reads to the end, so that the command never waits for a full pipe.
     private static func readLastLine(of pipe: FileDescriptor) -> String {
         defer { try? pipe.close() }
-        var (kept, buffer) = ([UInt8](), [UInt8](repeating: 0, count: maxOutput))
+        var kept = [UInt8]()
+        var buffer = [UInt8](repeating: 0, count: maxOutput)
         while let count = try? buffer.withUnsafeMutableBytes({ try pipe.read(into: $0) }), count > 0 {
             kept = (kept + buffer[..<count]).suffix(maxOutput)
         }

@@ -38,8 +38,11 @@ package struct UserCommand: Sendable {
     package init(
         words: [String], limit: Duration, hasTerminal: Bool = false, input: String = "", isOutputKept: Bool = true
     ) {
-        (self.words, self.limit, self.hasTerminal) = (words, limit, hasTerminal)
-        (self.input, self.isOutputKept) = (input, isOutputKept)
+        self.words = words
+        self.limit = limit
+        self.hasTerminal = hasTerminal
+        self.input = input
+        self.isOutputKept = isOutputKept
     }
 
     /// The program and arguments for a command of the configuration. A single text is meant for a shell.
@@ -53,7 +56,8 @@ package struct UserCommand: Sendable {
     /// - Throws: If the command cannot be started, fails, or exceeds the limit.
     package static func run(_ words: [String], variables: [String: String?], limit: Duration) async throws(Failure) {
         var command = UserCommand(words: words, limit: limit, isOutputKept: false)
-        (command.variables, command.showsErrors) = (variables, true)
+        command.variables = variables
+        command.showsErrors = true
         _ = try await command.run()
     }
 

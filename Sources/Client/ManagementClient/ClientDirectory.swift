@@ -49,7 +49,8 @@ actor ClientDirectory {
             loadedAt = start
         }
         let pause = connections == nil ? Self.lifetime : max(Self.shortestPause, (.now - start) * Self.replyShare)
-        (notBefore, isLoading) = (.now + pause, false)
+        notBefore = .now + pause
+        isLoading = false
     }
 }
 

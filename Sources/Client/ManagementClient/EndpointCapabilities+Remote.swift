@@ -5,7 +5,8 @@ extension EndpointCapabilities {
     init(remote overview: Overview) {
         if let version = overview.lavinmqVersion {
             self.init(product: .lavinMQ, version: version, sortsAndFilters: true, hasPolicies: true)
-            (countableQueues, keepsHistory) = (overview.objectTotals.queues, true)
+            countableQueues = overview.objectTotals.queues
+            keepsHistory = true
             return
         }
         if let version = overview.warrenVersion {
@@ -24,7 +25,8 @@ extension EndpointCapabilities {
             listsWithoutStatistics = isAtLeast(3, 10)
             // Without statistics RabbitMQ keeps no samples, and its list with columns has no counts.
             guard overview.statisticsDisabled != true else { return }
-            (countableQueues, keepsHistory) = (overview.objectTotals.queues, true)
+            countableQueues = overview.objectTotals.queues
+            keepsHistory = true
         case let name?:
             self.init(product: .other(name), version: version)
         }

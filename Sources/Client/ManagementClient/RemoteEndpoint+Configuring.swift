@@ -76,7 +76,8 @@ extension RemoteEndpoint: Configuring {
             // LavinMQ takes tags only as one text. RabbitMQ refuses a password beside a hash, even an empty one.
             var fields: [String: String?] = ["tags": user.tags.joined(separator: ","), "password": user.password]
             if user.password == nil {
-                (fields["password_hash"], fields["hashing_algorithm"]) = (user.passwordHash, user.hashingAlgorithm)
+                fields["password_hash"] = user.passwordHash
+                fields["hashing_algorithm"] = user.hashingAlgorithm
             }
             return fields.compactMapValues { $0 } as [String: String]
         case .userLimit(let limit), .vhostLimit(let limit): return ["value": limit.value]

@@ -15,7 +15,8 @@ extension RemoteEndpoint {
     /// count as dropped, so that no loss looks harmless.
     func countReturnsAsDrops(in stats: inout MessageStats) {
         guard lavinMQ != nil, stats.dropUnroutable == nil else { return }
-        (stats.dropUnroutable, stats.returnUnroutable) = (stats.returnUnroutable, nil)
+        stats.dropUnroutable = stats.returnUnroutable
+        stats.returnUnroutable = nil
     }
 
     /// The channel with its unroutable messages counted as in ``countReturnsAsDrops(in:)``.

@@ -119,9 +119,11 @@ final class NodeLinks: Sendable {
             limits.connections = 16
             return Transport(url, credentials: credentials, limits: limits, tls: tls, proxy: proxy, obstacle: obstacle)
         }
-        (status, slowStatus) = (link(waiting: Self.statusTime), link(waiting: Self.slowStatusTime))
+        status = link(waiting: Self.statusTime)
+        slowStatus = link(waiting: Self.slowStatusTime)
         own = Transport(url, credentials: nil, limits: Self.heartbeatLimits, tls: tls, proxy: proxy, obstacle: obstacle)
-        (self.tls, self.proxies) = (tls, proxies)
+        self.tls = tls
+        self.proxies = proxies
     }
 
     var neighbours: [String] { others.withLock { $0.keys.sorted() } }

@@ -116,7 +116,8 @@ private struct QueueWithSamples: Decodable {
     let samples: Samples
 
     init(from decoder: any Decoder) throws {
-        (queue, samples) = (try QueueInfo(from: decoder), try Samples(from: decoder))
+        queue = try QueueInfo(from: decoder)
+        samples = try Samples(from: decoder)
     }
 }
 

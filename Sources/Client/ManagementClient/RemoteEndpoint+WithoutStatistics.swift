@@ -54,7 +54,8 @@ extension RemoteEndpoint {
     func addCounts(to queue: inout QueueInfo, title: String) async throws(EndpointError) {
         let totals: QueueInfo = try await get(
             Self.path("queues", queue.id) + "?disable_stats=true&enable_queue_totals=true", title, tag: "management")
-        (queue.messages, queue.messagesReady) = (totals.messages, totals.messagesReady)
+        queue.messages = totals.messages
+        queue.messagesReady = totals.messagesReady
         queue.messagesUnacknowledged = totals.messagesUnacknowledged
     }
 
@@ -62,7 +63,8 @@ extension RemoteEndpoint {
     /// that cannot be asked for their counts because their node is down (RabbitMQ 4.3.6).
     func addSettings(to page: inout Page<QueueInfo>, of request: QueuePageRequest) async throws(EndpointError) {
         var queues = page.items
-        let (vhost, listed) = (request.vhost, Set(queues.map(\.id)))
+        let vhost = request.vhost
+        let listed = Set(queues.map(\.id))
         let isAll = page.isWhole && request.nameFilter.isEmpty
         let settings: [QueueID: QueueInfo]
         // Only a new list tells whether a missing queue was deleted.
@@ -152,6 +154,7 @@ extension NodeInfo {
     fileprivate mutating func take(_ alarms: [AlarmCheck.Alarm]) {
         let resources = alarms.filter { $0.node == name }.map(\.resource)
         // "disk" in 3.10, "disk space" in 4.3.
-        (memAlarm, diskFreeAlarm) = (resources.contains("memory"), resources.contains { $0.hasPrefix("disk") })
+        memAlarm = resources.contains("memory")
+        diskFreeAlarm = resources.contains { $0.hasPrefix("disk") }
     }
 }

@@ -139,7 +139,10 @@ extension Transport {
         guard let location, let target = URL(string: location, relativeTo: URL(string: address + path)),
             var parts = URLComponents(url: target, resolvingAgainstBaseURL: true)
         else { return "it redirects to another address" }
-        (parts.user, parts.password, parts.query, parts.fragment) = (nil, nil, nil, nil)
+        parts.user = nil
+        parts.password = nil
+        parts.query = nil
+        parts.fragment = nil
         // Without a port, the address would mean port 15672 to this program.
         if parts.scheme == "http", parts.port == nil { parts.port = 80 }
         let place = (parts.string ?? "another address").prefix(RemoteLimits.maxReasonLength)

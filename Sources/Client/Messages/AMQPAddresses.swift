@@ -21,7 +21,10 @@ package struct AMQPAddresses: Sendable {
     package init(
         _ texts: [String], beside places: [Management], allowsInsecure: Bool, tls: ClientTLSFiles, proxies: ProxyRules
     ) throws {
-        (self.places, self.allowsInsecure, self.tls, self.proxies) = (places, allowsInsecure, tls, proxies)
+        self.places = places
+        self.allowsInsecure = allowsInsecure
+        self.tls = tls
+        self.proxies = proxies
         guard let (endpoint, url, login) = places.first else { throw ConfigurationError.notAnAddress }
         let hooks = ConnectionHooks(obstacle: endpoint.obstacle)
         named = try AMQPURI.read(
@@ -68,7 +71,11 @@ package struct AMQPAddresses: Sendable {
         let hooks = ConnectionHooks(obstacle: places[place].endpoint.obstacle) { try? await token.value() }
         return addresses.map { address in
             var address = address
-            if address.user.isEmpty { (address.user, address.password, address.hooks) = (user, password, hooks) }
+            if address.user.isEmpty {
+                address.user = user
+                address.password = password
+                address.hooks = hooks
+            }
             return address
         }
     }
@@ -84,12 +91,15 @@ package struct AMQPAddresses: Sendable {
         func port(_ name: String) -> Int? {
             overview.listeners.first { $0.protocol == name && ($0.node == nil || $0.node == overview.node) }?.port
         }
-        let (plain, encrypted) = (port("amqp"), port("amqp/ssl"))
-        let (host, isPrivate) = (place.url.hostName.text, proxies.isPrivate(place.url.hostName))
+        let plain = port("amqp")
+        let encrypted = port("amqp/ssl")
+        let host = place.url.hostName.text
+        let isPrivate = proxies.isPrivate(place.url.hostName)
         func uri(_ port: Int, _ tls: AMQPURI.TLS?) -> AMQPURI {
             var uri = AMQPURI(
                 host: host, port: port, user: place.credentials.user, password: place.credentials.password, tls: tls)
-            (uri.proxy, uri.hooks) = (place.endpoint.proxy, ConnectionHooks(obstacle: place.endpoint.obstacle))
+            uri.proxy = place.endpoint.proxy
+            uri.hooks = ConnectionHooks(obstacle: place.endpoint.obstacle)
             return uri
         }
         // If the management API is encrypted, AMQP must be encrypted too.
@@ -144,7 +154,10 @@ extension AMQPURI {
     func using(_ files: ClientTLSFiles) -> AMQPURI {
         guard var own = tls else { return self }
         own.authorities = own.authorities ?? files.authorities
-        if own.certificate == nil { (own.certificate, own.key) = (files.certificate, files.key) }
+        if own.certificate == nil {
+            own.certificate = files.certificate
+            own.key = files.key
+        }
         var address = self
         address.tls = own
         return address

@@ -74,7 +74,8 @@ final class ExchangeTail: MessageSource {
 
     /// Changes the queue's bindings to those of a plan.
     private func bind(_ plan: TailPlan) async throws(ClientError) {
-        let (old, exchange) = (status.withLock { $0.plan.bindings }, order.exchange.name)
+        let old = status.withLock { $0.plan.bindings }
+        let exchange = order.exchange.name
         try await unbind(old.subtracting(plan.bindings), on: inbox.channel)
         try await inbox.channel.call(
             all: plan.bindings.subtracting(old).map {
@@ -111,7 +112,8 @@ final class ExchangeTail: MessageSource {
     /// Follows the exchange's bindings and counts what is dropped. If the bindings cannot be read, the tail ends: the
     /// copy of a binding that was removed would hide unroutable messages.
     private func watch(_ endpoint: any Inspecting) async {
-        var (look, left) = (0, 0)
+        var look = 0
+        var left = 0
         do {
             while true {
                 try await Task.sleep(for: .seconds(1))

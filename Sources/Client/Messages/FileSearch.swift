@@ -19,7 +19,8 @@ final class FileSearch: MessageSource {
     private let contents = Mutex(Contents())
 
     init(path: String, only selection: MessageSelection) throws(MessageFileError) {
-        let (reader, restored) = (try MessageFileReader(path: path), TakenFile(path: path)?.restored ?? [])
+        let reader = try MessageFileReader(path: path)
+        let restored = TakenFile(path: path)?.restored ?? []
         // A thread of its own, because the search keeps it busy for as long as a minute.
         Thread.detachNewThread { [self] in
             do throws(MessageFileError) { try search(reader, skipping: restored, selection) } catch {

@@ -39,16 +39,20 @@ final class FileSource: MoveSource, @unchecked Sendable {
 
     /// `target` names the broker.
     init(_ file: RestoreFile, _ order: MoveOrder, target: String) throws(MessageFileError) {
-        (self.order, self.file, reader) = (order, file, try MessageFileReader(path: file.path))
+        self.order = order
+        self.file = file
+        reader = try MessageFileReader(path: file.path)
         let notes = try RestoreNotes(file, reader: reader, order, on: target)
-        (self.notes, notePath) = (notes, notes.progressPath)
+        self.notes = notes
+        notePath = notes.progressPath
         FileManager.default.createPrivateDirectory(file.notes)
         taken = TakenFile(path: file.path)
         skipped = taken?.restored ?? (file.firstLine == nil ? notes.skippedLines : [])
         // The marker of a taken file says which lines are still to be restored.
         let noted = taken == nil ? notes.nextLine : nil
         firstLine = max(1, file.firstLine ?? noted ?? 1)
-        (lastLine, notedLine) = (firstLine - 1, noted ?? 0)
+        lastLine = firstLine - 1
+        notedLine = noted ?? 0
         try reader.skip(to: firstLine)
         note = Foundation.open(notePath, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
         guard note >= 0 else { throw MessageFileError(cannot: "write", notePath) }

@@ -32,7 +32,8 @@ final class Inbox: Sendable {
     private let contents = Mutex(Contents())
 
     init(_ connection: ClientConnection) async throws(ClientError) {
-        (self.connection, channel) = (connection, try await connection.openChannel())
+        self.connection = connection
+        channel = try await connection.openChannel()
     }
 
     /// How many messages have arrived.

@@ -71,7 +71,9 @@ package final class MessageMover: MessageMoving {
 
         /// The broker of this mover and this endpoint.
         package init(_ mover: MessageMover, at endpoint: any Inspecting, vhost: String) {
-            (self.mover, self.endpoint, self.vhost) = (mover, endpoint, vhost)
+            self.mover = mover
+            self.endpoint = endpoint
+            self.vhost = vhost
         }
     }
 
@@ -118,9 +120,8 @@ package final class MessageMover: MessageMoving {
         if order.listed.contains(where: { $0.isCut || $0.header.isEmpty }) {
             throw .notBegun("the move", reason: "only a part of a message was read")
         }
-        let (loop, own) = (
-            MultiThreadedEventLoopGroup.singleton.next(), Destination(self, at: endpoint, vhost: order.from.vhost)
-        )
+        let loop = MultiThreadedEventLoopGroup.singleton.next()
+        let own = Destination(self, at: endpoint, vhost: order.from.vhost)
         var (consuming, publishing): (MoveRun.End?, MoveRun.End?)
         let result: Result<MoveTally, EndpointError>
         do {

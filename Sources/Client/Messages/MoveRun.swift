@@ -82,8 +82,14 @@ final class MoveRun: @unchecked Sendable {
         publishing: Publishing?, safety: SafetyCopy, on loop: any EventLoop,
         report: @escaping @Sendable (MoveTally) -> Void
     ) {
-        (self.order, self.source, self.target, self.publishing) = (order, source, target, publishing)
-        (self.loop, self.report, self.safety, router) = (loop, report, safety, MoveRouter(plan))
+        self.order = order
+        self.source = source
+        self.target = target
+        self.publishing = publishing
+        self.loop = loop
+        self.report = report
+        self.safety = safety
+        router = MoveRouter(plan)
         notableTexts = plan.readsAllProperties ? nil : plan.notableTexts.map { Array($0.utf8) }
         ledger = MoveLedger(keeps: order.keeps, allowance: source.allowance)
     }
@@ -347,7 +353,8 @@ final class MoveRun: @unchecked Sendable {
                 let length = try await meter.measure(request)
                 soon { [self] in
                     self.publishing?.room.record(length, for: request)
-                    (isMeasuring, shortage) = (false, nil)
+                    isMeasuring = false
+                    shortage = nil
                     goOn()
                 }
             } catch {

@@ -71,7 +71,9 @@ final class QueueSource: MoveSource, @unchecked Sendable {
     private var emptySince: NIODeadline?
 
     init(_ order: MoveOrder, on channel: ClientChannel, isAutoDelete: Bool, start: (ready: Int, consumers: Int)) {
-        (self.order, self.channel, self.start) = (order, channel, start)
+        self.order = order
+        self.channel = channel
+        self.start = start
         // A prefetch of 0 would mean no limit.
         usesGet = isAutoDelete || order.count == 0
     }
@@ -182,7 +184,10 @@ final class ListedSource: MoveSource, @unchecked Sendable {
     private var acknowledged = 0
     private var gone: Set<UInt64> = []
 
-    init(_ messages: [ReadMessage], heldBy hold: QueueHold?) { (self.messages, self.hold) = (messages, hold) }
+    init(_ messages: [ReadMessage], heldBy hold: QueueHold?) {
+        self.messages = messages
+        self.hold = hold
+    }
 
     var isExhausted: Bool { supplied == messages.count }
 
@@ -243,6 +248,12 @@ extension ClientChannel {
 
     /// The callbacks keep their owner alive.
     func dropCallbacks() {
-        (onDelivery, onCancel, onReturn, onConfirm, onBatchEnd, onWritable, onEnd) = (nil, nil, nil, nil, nil, nil, nil)
+        onDelivery = nil
+        onCancel = nil
+        onReturn = nil
+        onConfirm = nil
+        onBatchEnd = nil
+        onWritable = nil
+        onEnd = nil
     }
 }

@@ -38,8 +38,11 @@ final class BrokerTarget: MoveTarget, @unchecked Sendable {
 
     func begin(for run: MoveRun) async throws(ClientError) {
         channel.onLoop { channel in
-            (channel.onReturn, channel.onConfirm, channel.onEnd) = (run.comeBack, run.answer, run.fail)
-            (channel.onBatchEnd, channel.onWritable) = (run.goOn, run.goOn)
+            channel.onReturn = run.comeBack
+            channel.onConfirm = run.answer
+            channel.onEnd = run.fail
+            channel.onBatchEnd = run.goOn
+            channel.onWritable = run.goOn
         }
         try await channel.call(ConfirmSelect())
     }
@@ -64,7 +67,10 @@ final class FileTarget: MoveTarget, @unchecked Sendable {
     private var isWriting = false
     private let startedAt = Int(Date().timeIntervalSince1970 * 1_000)
 
-    init(_ writer: MessageFileWriter, from queue: QueueID) { (self.writer, self.queue) = (BatchWriter(writer), queue) }
+    init(_ writer: MessageFileWriter, from queue: QueueID) {
+        self.writer = BatchWriter(writer)
+        self.queue = queue
+    }
 
     var isWritable: Bool { writer.waitingBytes < Self.maxBatchBytes }
 

@@ -14,7 +14,10 @@ final class QueueHold: MessageSource, MessageMoving {
     private struct Contents {
         var fresh: [ReadMessage] = []
         var tags: Set<UInt64> = []
-        var (received, unseen, bytes, largest) = (0, 0, 0, 1)
+        var received = 0
+        var unseen = 0
+        var bytes = 0
+        var largest = 1
         var status = HoldStatus()
         /// Why the messages are no longer held.
         var failure: String?
@@ -41,7 +44,9 @@ final class QueueHold: MessageSource, MessageMoving {
     /// Begins to read. An auto-delete queue is read with `basic.get`: the broker would delete it when a consumer leaves.
     /// - Throws: A `ClientError`, or a `MessageFileError` if the safety copy cannot be made.
     init(_ plan: MovePlan, on connection: ClientConnection, mover: MessageMover) async throws {
-        (self.plan, self.connection, self.mover) = (plan, connection, mover)
+        self.plan = plan
+        self.connection = connection
+        self.mover = mover
         channel = try await connection.openChannel()
         safety = try SafetyCopy(plan)
         let ready = try await channel.count(queue).ready
@@ -71,7 +76,10 @@ final class QueueHold: MessageSource, MessageMoving {
             let minutes = Int(QueueBehaviour.maxHoldTime / .milliseconds(1)).asDuration
             self?.fail("the messages were put back after \(minutes), before the broker's consumer timeout")
         }
-        contents.withLock { ($0.reading, $0.timer) = (reading, timer) }
+        contents.withLock {
+            $0.reading = reading
+            $0.timer = timer
+        }
     }
 
     private var queue: String { plan.order.from.name }
@@ -131,7 +139,8 @@ final class QueueHold: MessageSource, MessageMoving {
 
     /// The deliveries of a cancelled consumer stay unacknowledged on its channel.
     private func consume(_ count: Int, patience: Duration) async throws(ClientError) {
-        let (goal, tag) = (received + count, HoldStatus.tagPrefix + "\(received)")
+        let goal = received + count
+        let tag = HoldStatus.tagPrefix + "\(received)"
         try await channel.call(BasicQos(prefetchCount: UInt16(count)))
         try await channel.call(BasicConsume(queue: queue, consumerTag: tag))
         var last = (count: received, at: ContinuousClock.now)
@@ -173,7 +182,9 @@ final class QueueHold: MessageSource, MessageMoving {
         guard order.remainder > 0, tally.problem == nil, !Task.isCancelled else { return tally }
         // The messages that stay are still held, so they are not read a second time.
         var rest = order
-        (rest.source, rest.count, rest.remainder) = (.queue, order.remainder, 0)
+        rest.source = .queue
+        rest.count = order.remainder
+        rest.remainder = 0
         var restTally = MoveTally()
         do throws(EndpointError) {
             restTally = try await mover.run(.read(rest, at: endpoint), at: endpoint, hold: nil, to: nil) {

@@ -16,7 +16,8 @@ struct QueueMeter: Sendable {
     /// - Throws: ``EndpointError/notBegun(_:reason:)`` if the length cannot be known, as of another connection's exclusive
     ///   queue.
     func measure(_ request: TargetRoom.Request) async throws(EndpointError) -> TargetRoom.Length {
-        let (id, start) = (request.queue.id, ContinuousClock.now)
+        let id = request.queue.id
+        let start = ContinuousClock.now
         // Only management counts unacknowledged and delayed messages. Those of a quorum queue are one interval behind.
         if request.wantsTotal, request.queue.type == .quorum { try await waitForStatistics() }
         var counts: Set<Int> = []
@@ -28,7 +29,8 @@ struct QueueMeter: Sendable {
                     max($0, length.ready)
                 }
             }
-            let (waited, counted) = (ContinuousClock.now - start, length.total ?? length.ready)
+            let waited = ContinuousClock.now - start
+            let counted = length.total ?? length.ready
             if length.total != nil || !request.wantsTotal {
                 guard request.wantsBytes, counted > 0 else { return length }
                 // Only the statistics have the bytes. They are current once the number of messages beside them has been so for

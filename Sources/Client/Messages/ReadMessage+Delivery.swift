@@ -7,10 +7,12 @@ extension ReadMessage {
     /// Copies a delivery. Properties that cannot be read are replaced by a header that says so.
     init(_ message: ClientMessage, keptBytes: Int = .max) {
         self.init(addressOf: message)
-        (body, header) = (Array(message.body.prefix(keptBytes)), Array(message.header))
+        body = Array(message.body.prefix(keptBytes))
+        header = Array(message.header)
         do throws(WireError) {
             let decoded = try ContentHeader(decoding: message.header)
-            (size, properties) = (Int(clamping: decoded.bodySize), decoded.properties)
+            size = Int(clamping: decoded.bodySize)
+            properties = decoded.properties
         } catch {
             properties.headers = ["unreadable properties": .string("\(error)")]
         }

@@ -112,7 +112,8 @@ final class SafetyCopy: Sendable {
         if !hazards.allSatisfy({ $0.isSurvived(after: report) }) {
             // A quorum queue may answer before it has handled the return. The count must also last, or a publisher has
             // made up for a dropped message.
-            let (deadline, restored) = (ContinuousClock.now + Self.patience, before.ready + count)
+            let deadline = ContinuousClock.now + Self.patience
+            let restored = before.ready + count
             while !report.isCountRestored, .now < deadline {
                 let wasRestored = after.ready == restored
                 await Self.pause()
@@ -153,7 +154,8 @@ final class SafetyCopy: Sendable {
 
     /// The time from the beginning until consumers had emptied every target queue; nil if they do not.
     private func waitForConsumers(_ meter: QueueMeter?) async -> Duration? {
-        let (targets, deadline) = (contents.withLock { $0.targets }, ContinuousClock.now + Self.patience)
+        let targets = contents.withLock { $0.targets }
+        let deadline = ContinuousClock.now + Self.patience
         guard let meter, targets.count <= Self.maxWatchedTargets else { return nil }
         for target in targets {
             while true {

@@ -46,7 +46,8 @@ package struct HostName: Hashable, Sendable {
     /// of a prefix, as in `10.0.0.0/8`. Names are not resolved.
     func isCovered(by entry: Substring) -> Bool {
         guard let octets else {
-            let (labels, domain) = (text.split(separator: "."), entry.lowercased().split(separator: "."))
+            let labels = text.split(separator: ".")
+            let domain = entry.lowercased().split(separator: ".")
             return !domain.isEmpty && labels.suffix(domain.count).elementsEqual(domain)
         }
         let parts = entry.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)

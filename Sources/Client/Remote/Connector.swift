@@ -31,7 +31,11 @@ package struct Connector: Sendable {
         _ addresses: [BrokerAddress], user: String?, ask: Ask?, say: @escaping @Sendable (String) -> Void,
         knock: @escaping Knock
     ) {
-        (self.addresses, self.user, self.ask, self.say, self.knock) = (addresses, user, ask, say, knock)
+        self.addresses = addresses
+        self.user = user
+        self.ask = ask
+        self.say = say
+        self.knock = knock
     }
 
     /// The URLs, and the login if the user has typed one. Whole URLs are returned even if none answers: a console waits
@@ -42,7 +46,8 @@ package struct Connector: Sendable {
     package func find() async throws -> (urls: [String], login: Login?) {
         let given = addresses.map { $0.urls[0] }
         guard ask != nil || !areWhole else { return (given, nil) }
-        var (login, attempts) = (Login?.none, 0)
+        var login = Login?.none
+        var attempts = 0
         var found: Answer?
         do {
             found = try await firstAnswer(login)
@@ -50,7 +55,8 @@ package struct Connector: Sendable {
             guard let typed = await ask?(missing.user, addresses[0].name) else {
                 throw ask == nil ? missing : EndpointError.unauthorized(addresses[0].name)
             }
-            (login, attempts) = (typed, 1)
+            login = typed
+            attempts = 1
             found = try await firstAnswer(login)
         }
         guard var answer = found else { return (given, login) }
@@ -59,7 +65,8 @@ package struct Connector: Sendable {
             let refused = login?.user ?? user
             say(refused.map { "\(place) rejected the password for \($0)" } ?? "\(place) requires a login")
             guard let typed = await ask(user, place) else { throw EndpointError.unauthorized(place) }
-            (login, attempts) = (typed, attempts + 1)
+            login = typed
+            attempts = attempts + 1
             answer = try await attempt(answer.url, login)
         }
         return (addresses.map { $0.urls.contains(answer.url) ? answer.url : $0.url(like: answer.url) }, login)

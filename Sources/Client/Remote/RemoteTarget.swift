@@ -47,12 +47,14 @@ package struct RemoteTarget: Sendable {
         package var warn: (@Sendable (String) -> Void)?
 
         package init(_ context: Context?, environment: [String: String]) {
-            (self.context, vhost) = (context, context?.vhost)
+            self.context = context
+            vhost = context?.vhost
             self.environment = environment
-            (urls, amqpURLs, amqpName) = (
-                context?.urls ?? [], context?.amqpURLs ?? [], "amqp of \(context?.name ?? "")"
-            )
-            (metricsURLs, metricsName) = (context?.metricsURLs ?? [], "metrics of \(context?.name ?? "")")
+            urls = context?.urls ?? []
+            amqpURLs = context?.amqpURLs ?? []
+            amqpName = "amqp of \(context?.name ?? "")"
+            metricsURLs = context?.metricsURLs ?? []
+            metricsName = "metrics of \(context?.name ?? "")"
             proxies = context?.proxies ?? .environment
             allowsInsecure = context?.isInsecure == true
             tls = ClientTLSFiles(
@@ -62,7 +64,9 @@ package struct RemoteTarget: Sendable {
         /// Makes one request at a URL; see `Connector.Knock`.
         @Sendable package func knock(at url: String, as login: Login?) async throws {
             var plan = self
-            (plan.urls, plan.login, plan.warn) = ([url], login, nil)
+            plan.urls = [url]
+            plan.login = login
+            plan.warn = nil
             let endpoint = try RemoteTarget(plan).endpoints[0]
             var failure: (any Error)?
             do { try await endpoint.knock() } catch { failure = error }
@@ -101,7 +105,9 @@ package struct RemoteTarget: Sendable {
         }
         guard let first = places.first else { throw ConfigurationError.notAnAddress }
         endpoints = places.map(\.endpoint)
-        (context, vhost, tunnel) = (plan.context, plan.vhost, plan.tunnel)
+        context = plan.context
+        vhost = plan.vhost
+        tunnel = plan.tunnel
         lock = Lock(
             name: context?.name ?? first.url.host,
             isLoopback: tunnel == nil && places.allSatisfy { plan.proxies.isThisMachine($0.url.hostName) },

@@ -16,7 +16,9 @@ package struct Activity {
     package let stop: [PanelEffect]
 
     package init(line: String?, onSwitch: OnSwitch, stop: [PanelEffect]) {
-        (self.line, self.onSwitch, self.stop) = (line, onSwitch, stop)
+        self.line = line
+        self.onSwitch = onSwitch
+        self.stop = stop
     }
 
     package var stopsOnSwitch: Bool { if case .stops = onSwitch { true } else { false } }

@@ -22,15 +22,20 @@ package struct ContextLabel: Hashable, Sendable {
 
     /// The label of a context of the configuration.
     package init(_ context: Context) {
-        (name, address, color) = (context.name, context.urls.first ?? "", context.color)
-        (isConfigured, isReadOnly) = (true, context.isReadOnly)
-        (user, hasToken) = (context.user, context.token != nil)
+        name = context.name
+        address = context.urls.first ?? ""
+        color = context.color
+        isConfigured = true
+        isReadOnly = context.isReadOnly
+        user = context.user
+        hasToken = context.token != nil
         lossyQueues = context.lossyQueues
     }
 
     /// The label of a broker that the configuration does not name. If one of `others` has the name, it gets a suffix.
     package init(_ name: String, address: String, beside others: [ContextLabel]) {
-        (self.name, self.address) = (name, address)
+        self.name = name
+        self.address = address
         while others.contains(where: { $0.name == self.name }) { self.name += "+" }
     }
 

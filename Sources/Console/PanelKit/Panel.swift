@@ -107,7 +107,9 @@ package struct PanelTitle: Sendable {
     package let summary: String
 
     package init(tab: String, key: Key? = nil, summary: String) {
-        (self.tab, self.key, self.summary) = (tab, key, summary)
+        self.tab = tab
+        self.key = key
+        self.summary = summary
     }
 }
 
@@ -118,6 +120,8 @@ package struct PanelActions: Sendable {
     package var detail: [Action]
 
     package init(both: [Action] = [], list: [Action] = [], detail: [Action] = []) {
-        (self.both, self.list, self.detail) = (both, list, detail)
+        self.both = both
+        self.list = list
+        self.detail = detail
     }
 }

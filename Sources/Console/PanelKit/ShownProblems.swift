@@ -47,9 +47,9 @@ extension Row {
         // The row of a node says more than its problem.
         guard let severity = problems.map(\.severity).max(), severity > .info, ref.panel != .nodes else { return self }
         var row = self
-        (row.words, row.role, row.isUrgent) = (
-            problems.prefix(2).map(\.sentence).joined(separator: " "), severity.role, true
-        )
+        row.words = problems.prefix(2).map(\.sentence).joined(separator: " ")
+        row.role = severity.role
+        row.isUrgent = true
         return row
     }
 }

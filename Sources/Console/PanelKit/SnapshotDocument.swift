@@ -13,7 +13,8 @@ package struct SnapshotDocument: Encodable {
 
     /// Creates a document with the data that a panel shows.
     package init(_ state: any PanelContext) {
-        let (panel, monitor) = (state.panel, state.monitor)
+        let panel = state.panel
+        let monitor = state.monitor
         state.panelType.write(state, to: &self)
         miss(panel.name, monitor.hidden(from: panel))
         if panel != .contexts { add("endpoint", monitor.endpoint) }

@@ -48,9 +48,12 @@ package struct ObjectRights: Hashable, Sendable {
     package static func all(
         of permission: PermissionInfo, queues: [QueueInfo], exchanges: [ExchangeInfo], on broker: EndpointCapabilities
     ) -> [ObjectRights] {
-        let (configure, write, read) = (rule(permission.configure), rule(permission.write), rule(permission.read))
+        let configure = rule(permission.configure)
+        let write = rule(permission.write)
+        let read = rule(permission.read)
         let ofQueues = queues.sorted { $0.name < $1.name }.map { queue in
-            let (name, mayRead) = (queue.name, read(queue.name))
+            let name = queue.name
+            let mayRead = read(queue.name)
             let isStream = queue.type.map { $0 == .stream } ?? (queue.arguments["x-queue-type"] == "stream")
             let answers: [Operation: Answer] = [
                 .declare: name.hasPrefix("amq.") ? .never : configure(name), .consume: mayRead,
@@ -59,7 +62,8 @@ package struct ObjectRights: Hashable, Sendable {
             return ObjectRights(name: name, isQueue: true, isTopic: false, answers: answers)
         }
         let ofExchanges = exchanges.sorted { $0.name < $1.name }.map { exchange in
-            let (name, isDefault) = (exchange.name, exchange.name.isEmpty)
+            let name = exchange.name
+            let isDefault = exchange.name.isEmpty
             let mayWrite = write(isDefault ? broker.defaultExchangeInPermissions : name)
             let answers: [Operation: Answer] = [
                 .declare: isDefault || name.hasPrefix("amq.") ? .never : configure(name),

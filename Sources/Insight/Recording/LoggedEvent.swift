@@ -11,6 +11,10 @@ package struct LoggedEvent: Hashable, Sendable, Codable {
     package var text: String
 
     package init(time: Double, kind: Kind, level: Level, subject: String, text: String) {
-        (self.time, self.kind, self.level, self.subject, self.text) = (time, kind, level, subject, text)
+        self.time = time
+        self.kind = kind
+        self.level = level
+        self.subject = subject
+        self.text = text
     }
 }

@@ -28,7 +28,9 @@ struct QueueRecord: Sendable {
     /// The records of a list, with the shapes of an earlier list where they still fit.
     static func all(of queues: [QueueInfo], after earlier: [QueueRecord]) -> [QueueRecord] {
         let known = Dictionary(earlier.map { ($0.shape.queue.id, $0) }) { $1 }
-        let (counts, rates, counters) = (counts, rates, MessageStats.counters)
+        let counts = counts
+        let rates = rates
+        let counters = MessageStats.counters
         func rounded(_ rate: Double?) -> Double? { rate.flatMap { $0.isFinite ? ($0 * 100).rounded() / 100 : nil } }
         return queues.map { queue in
             var rest = queue.fields
@@ -51,15 +53,19 @@ struct QueueRecord: Sendable {
 
     /// The queues of some records.
     static func queues(of records: [QueueRecord]) -> [QueueInfo] {
-        let (counts, rates, counters) = (counts, rates, MessageStats.counters)
+        let counts = counts
+        let rates = rates
+        let counters = MessageStats.counters
         return records.map { record in
-            var (queue, figures) = (record.shape.queue.fields, record.figures[...])
+            var queue = record.shape.queue.fields
+            var figures = record.figures[...]
             func next() -> Double? { figures.popFirst() ?? nil }
             for path in counts { queue[keyPath: path] = next().flatMap { Int(exactly: $0) } }
             for path in rates { queue[keyPath: path] = next().map { RateDetails(rate: $0) } }
             queue.consumerUtilisation = next()
             for path in counters where !figures.isEmpty {
-                let (value, rate) = (next().flatMap { Int(exactly: $0) }, next())
+                let value = next().flatMap { Int(exactly: $0) }
+                let rate = next()
                 queue.messageStats?[keyPath: path] = value.map { Measured($0, rate: rate) }
             }
             return QueueInfo(queue)

@@ -93,7 +93,9 @@ package struct Recording: Sendable {
     /// Reads a file, up to the cut if it was cut off.
     /// - Throws: If it cannot be read, is damaged, has another format or a newer version, or has no moment.
     package init(path: String) throws(RecordingError) {
-        var (decoder, head, number) = (RecordingDecoder(), RecordingLine.Head?.none, 0)
+        var decoder = RecordingDecoder()
+        var head = RecordingLine.Head?.none
+        var number = 0
         let foreign = RecordingError(description: "\(path) is not a Warren recording; make one with 'warren record'")
         isCutOff = try Self.readLines(path) { line throws(RecordingError) in
             number += 1
@@ -113,7 +115,9 @@ package struct Recording: Sendable {
         guard !decoder.moments.isEmpty else {
             throw RecordingError(description: "\(path) is empty: the recording ended before the broker answered")
         }
-        (broker, past, events) = (head.broker, StateHistory(decoder.moments), decoder.events)
+        broker = head.broker
+        past = StateHistory(decoder.moments)
+        events = decoder.events
     }
 
     /// Passes on each whole line. Returns whether the file is cut off.
@@ -123,12 +127,14 @@ package struct Recording: Sendable {
             throw RecordingError(description: "cannot read \(path): \(String(cString: strerror(errno)))")
         }
         defer { gzclose(file) }
-        var (buffer, line) = ([UInt8](repeating: 0, count: 1 << 16), Data())
+        var buffer = [UInt8](repeating: 0, count: 1 << 16)
+        var line = Data()
         while case let count = Int(gzread(file, &buffer, UInt32(buffer.count))), count > 0 {
             var rest = buffer[..<count]
             while let end = rest.firstIndex(of: UInt8(ascii: "\n")) {
                 try take(line + rest[..<end])
-                (line, rest) = (Data(), rest[(end + 1)...])
+                line = Data()
+                rest = rest[(end + 1)...]
             }
             line += rest
             guard line.count < maxLineLength else {

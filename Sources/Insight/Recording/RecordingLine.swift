@@ -27,8 +27,10 @@ struct RecordingLine: Codable {
         var stale: Bool
 
         init(_ sample: Sample<Value>) {
-            (value, stale) = (sample.value, sample.isStale)
-            (at, every) = (sample.sampledAt?.wholeMilliseconds, sample.interval.wholeMilliseconds)
+            value = sample.value
+            stale = sample.isStale
+            at = sample.sampledAt?.wholeMilliseconds
+            every = sample.interval.wholeMilliseconds
         }
 
         var sample: Sample<Value> {
@@ -89,7 +91,8 @@ struct RecordingEncoder {
     private var diagnosed: (time: Duration, count: Int, revision: Int)?
 
     mutating func line(for moment: Moment) -> RecordingLine {
-        let (state, old) = (moment.state, last?.state)
+        let state = moment.state
+        let old = last?.state
         func changed<Value: Equatable>(_ read: (MonitorState) -> Value) -> Value? {
             old.map(read) == read(state) ? nil : read(state)
         }
@@ -109,23 +112,27 @@ struct RecordingEncoder {
         line.signals = state.signals.filter {
             old?.signals.contains($0) != true && $0.to >= old?.time.wholeMilliseconds ?? 0
         }
-        (line.probe, line.depthsAt) = (changed(\.probe) ?? nil, state.depthsReadAt?.wholeMilliseconds)
+        line.probe = changed(\.probe) ?? nil
+        line.depthsAt = state.depthsReadAt?.wholeMilliseconds
         (line.timeline, line.precision) = (moment.timeline, changed(\.clusterLog.precision))
         line.aftermath = changed(\.aftermath)
         addQueues(of: moment, to: &line)
         // The more problems there are, the less often their figures are written.
-        let (count, revision) = (state.problems.open.count, state.problems.revision)
+        let count = state.problems.open.count
+        let revision = state.problems.revision
         if diagnosed.map({
             $0.revision != revision && ($0.count != count || state.time - $0.time >= .seconds(count / 10))
         }) ?? true {
-            (line.problems, diagnosed) = (state.problems, (state.time, count, revision))
+            line.problems = state.problems
+            diagnosed = (state.time, count, revision)
         }
         last = moment
         return line
     }
 
     private mutating func addQueues(of moment: Moment, to line: inout RecordingLine) {
-        let (known, knownOrder) = (rows, order)
+        let known = rows
+        let knownOrder = order
         var (shapes, figures): ([Int: QueueInfo], [Int: [Double?]]) = ([:], [:])
         rows = [:]
         order = moment.queues.map { record in
@@ -137,7 +144,8 @@ struct RecordingEncoder {
             rows[record.shape.queue.id] = (number, record)
             return number
         }
-        (line.shapes, line.figures) = (shapes.isEmpty ? nil : shapes, figures.isEmpty ? nil : figures)
+        line.shapes = shapes.isEmpty ? nil : shapes
+        line.figures = figures.isEmpty ? nil : figures
         guard order != knownOrder || moment.state.queues != last?.state.queues else { return }
         line.queues = .init(moment.state.queues.map { $0.with(order) })
     }
@@ -196,9 +204,11 @@ struct RecordingDecoder {
         state.depthsReadAt = line.depthsAt.map(Duration.init(recorded:))
         state.clusterLog.precision = min(max(line.precision ?? state.clusterLog.precision, 1), 1e6)
         state.watched = timeline.queues.map { QueueID(vhost: $0.vhost, name: $0.name) }
-        (state.timeline.sampledAt, state.detail.error) = (state.time, .notRecorded)
+        state.timeline.sampledAt = state.time
+        state.detail.error = .notRecorded
         if let page = line.queues {
-            (order, state.queues) = (page.value?.items ?? [], page.sample.map { $0.with([]) })
+            order = page.value?.items ?? []
+            state.queues = page.sample.map { $0.with([]) }
         }
         let known = rows
         rows = [:]
@@ -216,10 +226,15 @@ struct RecordingDecoder {
 extension RecordingLine.Source {
     fileprivate init(_ state: MonitorState) {
         let broker = state.capabilities
-        (address, product, version) = (state.endpoint, broker?.product.name ?? "", broker?.version ?? "")
+        address = state.endpoint
+        product = broker?.product.name ?? ""
+        version = broker?.version ?? ""
         status = state.status == .live ? "live" : state.status == .stale ? "stale" : "unreachable"
-        (listsAllNodes, injectsFaults) = (broker?.listsAllNodes == true, state.injectsFaults)
-        (recordsTimeline, vhost, wallClock) = (state.recordsTimeline, state.listedQueues.vhost, state.wallClock)
+        listsAllNodes = broker?.listsAllNodes == true
+        injectsFaults = state.injectsFaults
+        recordsTimeline = state.recordsTimeline
+        vhost = state.listedQueues.vhost
+        wallClock = state.wallClock
     }
 
     fileprivate func apply(to state: inout MonitorState) {

@@ -64,11 +64,14 @@ package struct StateHistory: Sendable {
     package mutating func close() {
         guard var state = open.take() else { return }
         let timeline = state.clusterLog.excerpt(since: recording)
-        let (items, earlier) = (state.queues.value?.items ?? [], moments.last?.queues ?? [])
+        let items = state.queues.value?.items ?? []
+        let earlier = moments.last?.queues ?? []
         let queues = items == lastQueues ? earlier : QueueRecord.all(of: items, after: earlier)
         lastQueues = items
         recording = state.clusterLog
-        (state.history, state.clusterLog, state.timeline.value) = (History(), ClusterLog(), nil)
+        state.history = History()
+        state.clusterLog = ClusterLog()
+        state.timeline.value = nil
         (state.clusterLog.precision, state.clusterLog.cluster) = (recording.precision, recording.cluster)
         state.queues.value?.items = []
         // The page stays, so the counts of all other queues need not.
@@ -111,7 +114,8 @@ package struct StateHistory: Sendable {
     /// The whole state of a moment.
     package func state(at place: Int) -> MonitorState {
         let start = moments[place].state.time - Self.chartTime
-        var (history, recording) = (History(), ClusterLog())
+        var history = History()
+        var recording = ClusterLog()
         var events: [ClusterTimeline.Event] = []
         var state: MonitorState?
         for (index, moment) in moments[...place].enumerated() {
@@ -134,8 +138,10 @@ package struct StateHistory: Sendable {
             state = next
         }
         var whole = state ?? moments[place].state
-        (recording.precision, recording.cluster) = (whole.clusterLog.precision, whole.cluster)
-        (whole.history, whole.clusterLog) = (history, recording)
+        recording.precision = whole.clusterLog.precision
+        recording.cluster = whole.cluster
+        whole.history = history
+        whole.clusterLog = recording
         return whole
     }
 

@@ -13,7 +13,9 @@ package struct Check {
     private let vhost: String?
 
     package init(_ monitor: MonitorState, muting: Muting, vhost: String?) {
-        (self.monitor, self.muting, self.vhost) = (monitor, muting, vhost)
+        self.monitor = monitor
+        self.muting = muting
+        self.vhost = vhost
         verdict = muting.verdict(monitor.problems, vhost: vhost)
     }
 

@@ -7,7 +7,8 @@ extension DrillReport {
     /// Its verdict, and how many experiments were skipped.
     package var summary: String {
         guard let verdict else { return "running, step \(max(1, checks.count))" }
-        let (skipped, held) = (checks.count { $0.verdict == .skipped }, checks.count { $0.verdict == .holds })
+        let skipped = checks.count { $0.verdict == .skipped }
+        let held = checks.count { $0.verdict == .holds }
         if verdict == .skipped, held > 0 { return "mostly skipped" }
         return verdict.rawValue + (skipped > 0 && verdict == .holds ? ", \(skipped) skipped" : "")
     }

@@ -85,12 +85,10 @@ package struct EventHistory: Sendable {
         }
         guard log.revision != revision else { return }
         // The log of the cluster tells of nodes and links, and more exactly.
-        let (open, known) = (
-            log.open.filter { $0.severity > .info && ![.nodeDown, .partition].contains($0.kind) }, problems
-        )
-        (revision, problems) = (
-            log.revision, Dictionary(open.map { ($0.key, max($0.severity, known[$0.key] ?? .info)) }) { $1 }
-        )
+        let open = log.open.filter { $0.severity > .info && ![.nodeDown, .partition].contains($0.kind) }
+        let known = problems
+        revision = log.revision
+        problems = Dictionary(open.map { ($0.key, max($0.severity, known[$0.key] ?? .info)) }) { $1 }
         var news = open.filter { known[$0.key] ?? .info < $0.severity }.map { LoggedEvent($0, at: now) }
         for key in known.keys where problems[key] == nil {
             // A problem that another one of its object has replaced has not ended well.

@@ -16,7 +16,8 @@ package struct Muting {
     private let now: Double
 
     package init(_ mutes: Mutes?, lossyQueues: [String], _ monitor: MonitorState) {
-        (self.mutes, self.lossyQueues) = (mutes ?? Mutes(), lossyQueues.map { Glob($0) })
+        self.mutes = mutes ?? Mutes()
+        self.lossyQueues = lossyQueues.map { Glob($0) }
         now = monitor.wallClock + monitor.time / .seconds(1)
     }
 

@@ -30,7 +30,8 @@ extension Verdict {
         count: Int, text: String, severity: Problem.Severity
     )] {
         let severities = alarms.filter(isCounted).map(\.severity)
-        let (critical, warnings) = (severities.count { $0 == .critical }, severities.count { $0 == .warning })
+        let critical = severities.count { $0 == .critical }
+        let warnings = severities.count { $0 == .warning }
         return [
             (critical, "\(critical.grouped) critical", .critical), (warnings, warnings.counting("warning"), .warning),
         ].filter { $0.0 > 0 }

@@ -18,7 +18,8 @@ extension Recording {
     package func report(utcOffset: Duration, since: Int? = nil, until: Int? = nil) throws(RecordingError) -> String {
         let clock = LocalClock(offset: utcOffset)
         let times = past.moments.map(\.wallClock)
-        let (first, last) = (times.first ?? 0, times.last ?? 0)
+        let first = times.first ?? 0
+        let last = times.last ?? 0
         let start = since.map { clock.moment(showing: $0, near: (first + last) / 2) } ?? -.infinity
         let end = until.map { clock.moment(showing: $0, near: (first + last) / 2) } ?? .infinity
         guard let from = times.firstIndex(where: { $0 >= start }), let to = times.lastIndex(where: { $0 <= end }),
@@ -71,7 +72,8 @@ private struct Report {
         let timeline = events.filter { !$0.subject.hasPrefix(ProbeReading.prefix) }.sorted {
             $0.time < $1.time
         }.map { [clock($0.time), $0.subject, $0.text] }
-        let (nodes, queues) = (nodes, queues)
+        let nodes = nodes
+        let queues = queues
         let scope =
             "\(last.capabilities?.productTitle ?? "The broker") was watched on \(day) from \(clock(start)) to \(clock(end)) \(zone)."
         let legend = log.nodes.prefix(shortNames.isPreferred ? 1 : 0).first.map {

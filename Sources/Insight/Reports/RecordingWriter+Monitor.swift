@@ -35,7 +35,8 @@ extension RecordingWriter {
         defer { polling.cancel() }
         defer { close() }
         if let (probe, name) = probe { await client.probe(probe, named: name) }
-        var (past, history) = (StateHistory(), EventHistory())
+        var past = StateHistory()
+        var history = EventHistory()
         var countedAt: Duration?
         // A vhost that is deleted later is part of what is recorded.
         var hasFoundVhost = false

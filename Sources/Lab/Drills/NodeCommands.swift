@@ -12,7 +12,10 @@ package struct NodeCommands: NodeControl {
     private let restarting: String
     package let cutsPower = false
 
-    package init(crashing: String, restarting: String) { (self.crashing, self.restarting) = (crashing, restarting) }
+    package init(crashing: String, restarting: String) {
+        self.crashing = crashing
+        self.restarting = restarting
+    }
 
     package func crash(_ node: DrillNode) async throws { try await run(crashing, "--crash-command", node) }
 

@@ -27,7 +27,10 @@ package struct ProbeReading: Hashable, Sendable, Codable {
         /// The first confirm after; nil while none has come.
         package var to: Double?
 
-        package init(from: Double, to: Double? = nil) { (self.from, self.to) = (from, to) }
+        package init(from: Double, to: Double? = nil) {
+            self.from = from
+            self.to = to
+        }
     }
 
     /// A node through which the probe publishes, or one of its queues.
@@ -41,7 +44,9 @@ package struct ProbeReading: Hashable, Sendable, Codable {
         package var trouble: String?
 
         package init(name: String, outages: [Outage] = [], trouble: String? = nil) {
-            (self.name, self.outages, self.trouble) = (name, outages, trouble)
+            self.name = name
+            self.outages = outages
+            self.trouble = trouble
         }
     }
 
@@ -74,5 +79,9 @@ package struct ProbeReading: Hashable, Sendable, Codable {
     }
 
     /// The reading of a probe that has measured nothing yet.
-    package init(_ name: QueueID, at time: Double) { (self.name, start, end) = (name, time, time) }
+    package init(_ name: QueueID, at time: Double) {
+        self.name = name
+        start = time
+        end = time
+    }
 }

@@ -188,7 +188,8 @@ package final class MessageFileWriter: @unchecked Sendable {
     private func repair() throws(MessageFileError) {
         let reader = try MessageFileReader(path: path)
         size = lseek(descriptor, 0, SEEK_END)
-        var (start, last) = (size, Data())
+        var start = size
+        var last = Data()
         while start > 0, !last.contains(10) {
             let count = Int(min(start, off_t(max(4_096, last.count))))
             var bytes = [UInt8](repeating: 0, count: count)
@@ -243,7 +244,8 @@ package final class MessageFileWriter: @unchecked Sendable {
 
     /// Writing to a file that was removed succeeds, and its contents vanish when it is closed.
     private func check(size expected: off_t) throws(MessageFileError) {
-        var (opened, named) = (stat(), stat())
+        var opened = stat()
+        var named = stat()
         guard fstat(descriptor, &opened) == 0 else { throw MessageFileError(cannot: "write", path) }
         isNew = false
         guard opened.st_size == expected else {
@@ -279,9 +281,8 @@ package final class MessageFileWriter: @unchecked Sendable {
             guard unlink(path) == 0 || errno == ENOENT else { throw MessageFileError(cannot: "remove", path) }
             return
         }
-        let (reader, rest) = (
-            try MessageFileReader(path: path), try MessageFileWriter(path: path + ".new", mayExist: false)
-        )
+        let reader = try MessageFileReader(path: path)
+        let rest = try MessageFileWriter(path: path + ".new", mayExist: false)
         defer { unlink(rest.path) }
         var batch = Data()
         while let (text, _) = try reader.nextLine() {

@@ -59,8 +59,13 @@ package struct MoveOrder: Hashable, Sendable {
         from: QueueID, source: Source = .queue, to target: Target, count: Int = all, keeps: Bool = false,
         selection: MessageSelection = MessageSelection(), body: [UInt8]? = nil
     ) {
-        (self.from, self.source, self.target, self.count) = (from, source, target, count)
-        (self.keeps, self.selection, self.body) = (keeps, selection, body)
+        self.from = from
+        self.source = source
+        self.target = target
+        self.count = count
+        self.keeps = keeps
+        self.selection = selection
+        self.body = body
     }
 
     /// An order to hold the first messages of a queue, and to put them back later.
@@ -139,8 +144,11 @@ package struct RestoreFile: Hashable, Sendable {
     package init(
         path: String, firstLine: Int? = nil, notes: String, savedVhost: String? = nil, savedQueue: String? = nil
     ) {
-        (self.path, self.firstLine, self.notes) = (path, firstLine, notes)
-        (self.savedVhost, self.savedQueue) = (savedVhost, savedQueue)
+        self.path = path
+        self.firstLine = firstLine
+        self.notes = notes
+        self.savedVhost = savedVhost
+        self.savedQueue = savedQueue
     }
 }
 
@@ -157,7 +165,9 @@ package struct MessagesAtRisk: Hashable, Sendable {
 
     /// Without a ``problem``.
     package init(count: Int, path: String?, wereReturned: Bool) {
-        (self.count, self.path, self.wereReturned) = (count, path, wereReturned)
+        self.count = count
+        self.path = path
+        self.wereReturned = wereReturned
     }
 
     /// For the result of an order.

@@ -44,7 +44,8 @@ package struct MessageSelection: Hashable, Sendable {
     /// Reads conditions that are separated by spaces. Double quotes keep spaces in a condition.
     /// - Throws: The problem of the first invalid one.
     package init(parsing text: String) throws(Problem) {
-        var (words, isQuoted) = ([""], false)
+        var words = [""]
+        var isQuoted = false
         for character in text {
             if character == "\"" { isQuoted.toggle() }
             if character == " ", !isQuoted { words.append("") } else { words[words.count - 1].append(character) }
@@ -67,7 +68,8 @@ package struct MessageSelection: Hashable, Sendable {
         guard word.first != "\"", let sign = word.firstIndex(of: "=") else {
             return .text(unquoted(word).utf8.map(lowercased))
         }
-        let (name, value) = (String(word[..<sign]), unquoted(word[sign...].dropFirst()))
+        let name = String(word[..<sign])
+        let value = unquoted(word[sign...].dropFirst())
         if name.isEmpty { throw Problem(text: "'\(word)' has no header name before the =") }
         if name == "reason", !reasons.contains(value) {
             throw Problem(text: "the reason must be one of \(reasons.joined(separator: ", "))")
@@ -106,7 +108,8 @@ package struct MessageSelection: Hashable, Sendable {
 
     /// Searches bytes, because a body need not be text.
     private static func contains(_ wanted: [UInt8], in bytes: [UInt8]) -> Bool {
-        var (start, matched) = (0, 0)
+        var start = 0
+        var matched = 0
         while matched < wanted.count, start + wanted.count <= bytes.count {
             (start, matched) =
                 lowercased(bytes[start + matched]) == wanted[matched] ? (start, matched + 1) : (start + 1, 0)

@@ -128,7 +128,10 @@ package struct MoveNotice: Hashable, Sendable {
     private mutating func describeListed(_ plan: MovePlan) {
         var router = MoveRouter(plan)
         var (counts, staying): ([ExactName: Int], [StayReason: Int]) = ([:], [:])
-        var (newExchange, newKey, redirected, dropped) = (0, 0, 0, 0)
+        var newExchange = 0
+        var newKey = 0
+        var redirected = 0
+        var dropped = 0
         var withoutRetries = 0
         var losses: [(queue: String, hazard: Hazard)] = []
         for message in plan.order.listed {

@@ -45,7 +45,8 @@ package struct MovePlan: Sendable {
     private init(
         _ order: MoveOrder, at endpoint: any Inspecting, to other: (endpoint: any Inspecting, vhost: String)?
     ) async throws(EndpointError) {
-        (self.order, isAway) = (order, other != nil)
+        self.order = order
+        isAway = other != nil
         if order.publishes {
             target = try await .read(other?.vhost ?? order.from.vhost, at: other?.endpoint ?? endpoint)
             try checkTarget()

@@ -52,7 +52,10 @@ package struct ReadMessage: Hashable, Sendable {
 
     /// A message with a whole body, and without properties.
     package init(exchange: String, key: RoutingKey, body: [UInt8], receivedAt: Int) {
-        (self.exchange, self.key, self.body, self.receivedAt) = (exchange, key, body, receivedAt)
+        self.exchange = exchange
+        self.key = key
+        self.body = body
+        self.receivedAt = receivedAt
         size = body.count
     }
 
@@ -67,7 +70,8 @@ package struct ReadMessage: Hashable, Sendable {
             all[name]?.integer.flatMap(Number.init(exactly:))
         }
         for (name, path) in BasicProperties.texts { properties[keyPath: path] = all[name]?.text }
-        (properties.deliveryMode, properties.priority) = (number("delivery_mode"), number("priority"))
+        properties.deliveryMode = number("delivery_mode")
+        properties.priority = number("priority")
         properties.timestamp = number("timestamp")
         if case .table(let headers)? = all["headers"] { properties.headers = headers }
     }
@@ -75,7 +79,8 @@ package struct ReadMessage: Hashable, Sendable {
     /// A message of a file. Its line is its ``offset``.
     package init(_ saved: SavedMessage, line: Int, receivedAt: Int) {
         self.init(exchange: saved.exchange, key: saved.key, body: saved.body, receivedAt: receivedAt)
-        (offset, header) = (line, saved.contentHeader)
+        offset = line
+        header = saved.contentHeader
         saved.properties.withUnsafeBytes { bytes in
             var reader = WireReader(bytes)
             properties = (try? BasicProperties(decoding: &reader)) ?? BasicProperties()

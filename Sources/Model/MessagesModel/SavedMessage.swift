@@ -29,8 +29,11 @@ package struct SavedMessage: Hashable, Sendable {
     package var savedAt: Int?
 
     package init(queue: QueueID, exchange: String, key: RoutingKey, properties: [UInt8], body: [UInt8]) {
-        (self.queue, self.exchange, self.key) = (queue, exchange, key)
-        (self.properties, self.body) = (properties, body)
+        self.queue = queue
+        self.exchange = exchange
+        self.key = key
+        self.properties = properties
+        self.body = body
     }
 
     /// The payload of its content header frame.
@@ -182,7 +185,10 @@ private struct Entry: Codable {
 
     var pair: FieldTable.Pair { FieldTable.Pair(name: name ?? "", value: value) }
 
-    init(name: String?, value: FieldValue) { (self.name, self.value) = (name, value) }
+    init(name: String?, value: FieldValue) {
+        self.name = name
+        self.value = value
+    }
     init(_ pair: FieldTable.Pair) { self.init(name: pair.name, value: pair.value) }
 
     init(from decoder: any Decoder) throws {

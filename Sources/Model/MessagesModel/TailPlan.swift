@@ -27,7 +27,10 @@ package struct TailPlan: Hashable, Sendable {
     /// Most bindings that a tail makes.
     package static let maxBindings = 1_000
 
-    package init(bindings: Set<Binding>, leftOut: Int = 0) { (self.bindings, self.leftOut) = (bindings, leftOut) }
+    package init(bindings: Set<Binding>, leftOut: Int = 0) {
+        self.bindings = bindings
+        self.leftOut = leftOut
+    }
 
     /// Why an exchange cannot be tailed in any way; nil if it can.
     package static func refusal(of exchange: ExchangeInfo) -> String? {

@@ -21,7 +21,9 @@ package struct UnpackedBody: Hashable, Sendable {
         // "deflate" should have zlib's frame (RFC 9110 §8.4.1.2), but .NET and others send none.
         let windows = isGzip ? [MAX_WBITS + 16] : [MAX_WBITS, -MAX_WBITS]
         guard let result = windows.lazy.compactMap({ Self.unpack(message, windowBits: $0) }).first else { return nil }
-        (encoding, bytes, isCut) = (isGzip ? "gzip" : "deflate", result.bytes, result.isCut)
+        encoding = isGzip ? "gzip" : "deflate"
+        bytes = result.bytes
+        isCut = result.isCut
     }
 
     private static func unpack(_ message: ReadMessage, windowBits: Int32) -> (bytes: [UInt8], isCut: Bool)? {

@@ -44,7 +44,9 @@ package struct ReturnReport: Hashable, Sendable {
 
     /// The count is not yet known to be restored.
     package init(returned: Int, readyBefore: Int, time: Int) {
-        (self.returned, self.readyBefore, self.time) = (returned, readyBefore, time)
+        self.returned = returned
+        self.readyBefore = readyBefore
+        self.time = time
     }
 }
 

@@ -83,7 +83,9 @@ package struct QueueBehaviour: Sendable {
     package init(
         _ queue: QueueInfo, on broker: EndpointCapabilities, nodes: [NodeInfo] = [], in topology: VhostTopology? = nil
     ) {
-        (self.queue, rules, self.topology) = (queue, QueueRules(queue), topology)
+        self.queue = queue
+        rules = QueueRules(queue)
+        self.topology = topology
         self.broker = QueueReleases(of: queue, on: broker, nodes: nodes)
     }
 

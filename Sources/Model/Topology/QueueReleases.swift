@@ -13,7 +13,9 @@ struct QueueReleases: Sendable {
 
     /// Without `nodes`, all members count as running the release of the node that answers.
     init(of queue: QueueInfo, on broker: EndpointCapabilities, nodes: [NodeInfo]) {
-        (product, title, version) = (broker.product, broker.productTitle, broker.version)
+        product = broker.product
+        title = broker.productTitle
+        version = broker.version
         members =
             nodes.isEmpty || product != .rabbitMQ
             ? [] : (queue.members ?? []).map { name in (name, nodes.first { $0.name == name }?.version) }

@@ -65,13 +65,15 @@ package struct Route: Hashable, Sendable {
             guard let found = try exchange(name) else { continue }
             if !found.isBuiltIn { passesPlugin = true }
             if !found.routesByBindings { isComplete = false }
-            var (isRouted, mayBeRouted) = (false, false)
+            var isRouted = false
+            var mayBeRouted = false
             for (binding, matches) in found.bindings(matching: keys, headers: headers) {
                 guard queues.count < limit, seenExchanges.count / 2 < limit else {
                     isComplete = false
                     return
                 }
-                (isRouted, mayBeRouted) = (isRouted || matches, true)
+                isRouted = isRouted || matches
+                mayBeRouted = true
                 follow(.binding(binding))
                 if binding.destinationType == .queue {
                     add(queue: binding.destination, isCertain: isCertain && matches)

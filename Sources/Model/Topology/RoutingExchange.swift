@@ -18,7 +18,9 @@ package final class RoutingExchange: Sendable {
 
     /// `bindings` must be those whose source is this exchange.
     package init(_ info: ExchangeInfo, alternate: String?, bindings: [BindingInfo]) {
-        (self.info, self.alternate, self.bindings) = (info, alternate, bindings)
+        self.info = info
+        self.alternate = alternate
+        self.bindings = bindings
         type = (info.type == "x-delayed-message" ? info.arguments["x-delayed-type"]?.stringValue : info.type) ?? ""
     }
 
@@ -79,7 +81,8 @@ private struct BindingIndex {
         var takesAny = false
     }
 
-    private static let (oneWord, anyWords) = (Word("*".utf8), Word("#".utf8))
+    private static let oneWord = Word("*".utf8)
+    private static let anyWords = Word("#".utf8)
 
     private(set) var onePerDestination: [Int] = []
     private var branches = [Branch()]

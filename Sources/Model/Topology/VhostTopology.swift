@@ -15,7 +15,8 @@ package final class VhostTopology: Sendable {
         bindings: [BindingInfo], policies: [PolicyInfo]
     ) {
         let index = PolicyIndex(policies, on: broker)
-        (self.vhost, self.broker) = (vhost, broker)
+        self.vhost = vhost
+        self.broker = broker
         routing = RoutingTable(queues: queues.map(\.id), exchanges: exchanges, bindings: bindings, policies: index)
         self.queues = Dictionary(queues.filter { $0.vhost === vhost }.map { ($0.name.exact, index.applied(to: $0)) }) {
             $1
@@ -130,7 +131,8 @@ package final class VhostTopology: Sendable {
     package func deadLetterChange(in start: ExactName, from old: [RoutingKey]?, to new: [RoutingKey])
         -> DeadLetterChange
     {
-        var (waiting, seen) = ([start], Set([start]))
+        var waiting = [start]
+        var seen = Set([start])
         while let name = waiting.popLast() {
             guard let queue = behaviour(of: name), let before = queue.deadLetterRoute(keys: old),
                 let after = queue.deadLetterRoute(keys: new), before.keys != after.keys
@@ -151,7 +153,8 @@ package final class VhostTopology: Sendable {
     /// than its own key would.
     package func nameMayRedirectDeadLetters(of start: QueueBehaviour) -> Bool {
         let key = Array(start.queue.name.utf8)
-        var (waiting, seen) = ([start], Set([start.queue.name.exact]))
+        var waiting = [start]
+        var seen = Set([start.queue.name.exact])
         while let queue = waiting.popLast() {
             guard let (any, keys) = queue.deadLetterRoute(keys: nil), keys == nil else { continue }
             let named = queue.deadLetterRoute(keys: [key])?.route.queues ?? []

@@ -21,7 +21,8 @@ package enum Spelling {
 
     /// The optimal string alignment distance (Damerau, 1964).
     private static func mistakes(_ typed: [Character], _ known: [Character]) -> Int {
-        var (older, last) = ([Int](), Array(0...known.count))
+        var older = [Int]()
+        var last = Array(0...known.count)
         for (row, letter) in typed.enumerated() {
             var next = [row + 1]
             for (column, wanted) in known.enumerated() {
@@ -31,7 +32,8 @@ package enum Spelling {
                 }
                 next.append(best)
             }
-            (older, last) = (last, next)
+            older = last
+            last = next
         }
         return last[known.count]
     }

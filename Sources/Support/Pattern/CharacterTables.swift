@@ -29,7 +29,10 @@ enum CharacterTables {
 
     /// An ASCII character of the same classes as a byte, and the byte's other case.
     private static func describe(_ byte: Int) -> (model: Int, otherCase: Int) {
-        let (control, sign, upper, lower) = (0x01, 0x21, 0x5A, 0x7A)
+        let control = 0x01
+        let sign = 0x21
+        let upper = 0x5A
+        let lower = 0x7A
         return switch byte {
         case 0x41...0x5A, 0x61...0x7A: (byte, byte ^ 0x20)
         case ..<0x80: (byte, byte)

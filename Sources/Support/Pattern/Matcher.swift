@@ -35,7 +35,9 @@ final class Matcher: @unchecked Sendable {
     static func match(_ pattern: CompiledPattern, in name: String, limit: Int) -> (answer: Bool?, steps: Int) {
         let matcher = idle.withLock { $0.popLast() } ?? Matcher()
         defer { idle.withLock { $0.append(matcher) } }
-        (matcher.steps, matcher.limit, matcher.baseCost) = (0, limit, 1 + pattern.frameSize / 512)
+        matcher.steps = 0
+        matcher.limit = limit
+        matcher.baseCost = 1 + pattern.frameSize / 512
         // Unlike the heap limit, the depth limit does not depend on the memory that earlier matches left behind.
         pcre2_set_depth_limit_8(matcher.context, UInt32(Self.maxMemory / pattern.frameSize))
         let result = withExtendedLifetime(pattern) {

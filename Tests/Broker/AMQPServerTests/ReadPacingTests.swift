@@ -10,14 +10,23 @@ struct ReadPacingTests {
         writes: UInt64, reads: UInt64, pauses: Int
     ) {
         var pacing = ReadPacing()
-        var (now, writes, reads, pauses) = (UInt64(1_000_000), UInt64(0), UInt64(0), 0)
+        var now = UInt64(1_000_000)
+        var writes = UInt64(0)
+        var reads = UInt64(0)
+        var pauses = 0
         var isPausing = pacing.shouldPause(afterReading: burst, at: now)
         var nextDelay: UInt64 = 50_000_000
         while now < 10_000_000_000 {
             var time = isPausing ? max(ReadPacing.pauseNanoseconds, gap) : gap
-            if now > nextDelay { (time, nextDelay) = (4_000_000, nextDelay + 50_000_000) }
+            if now > nextDelay {
+                time = 4_000_000
+                nextDelay = nextDelay + 50_000_000
+            }
             let count = min(window, time / gap)
-            (now, writes, reads, pauses) = (now + time, writes + count, reads + 1, pauses + (isPausing ? 1 : 0))
+            now = now + time
+            writes = writes + count
+            reads = reads + 1
+            pauses = pauses + (isPausing ? 1 : 0)
             isPausing = pacing.shouldPause(afterReading: count, at: now)
         }
         return (writes, reads, pauses)

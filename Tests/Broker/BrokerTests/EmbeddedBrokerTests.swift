@@ -76,7 +76,12 @@ struct EmbeddedBrokerTests {
     func invalidOptions() async {
         let cases: [((inout EmbeddedBroker.Options) -> Void, String)] = [
             ({ $0.nodes = 0 }, "from 1 to 7"), ({ $0.managementPort = -1 }, "a port must be"),
-            ({ ($0.nodes, $0.amqpPort) = (3, nil) }, "needs amqpPort"), ({ $0.allowsFaults = true }, "need a cluster"),
+            (
+                {
+                    $0.nodes = 3
+                    $0.amqpPort = nil
+                }, "needs amqpPort"
+            ), ({ $0.allowsFaults = true }, "need a cluster"),
             ({ $0.tls = .init(certificateFile: "/missing.pem", keyFile: "/missing.key") }, "/missing."),
         ]
         for (change, reason) in cases {

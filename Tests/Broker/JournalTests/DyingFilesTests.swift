@@ -54,7 +54,8 @@ struct DyingFilesTests {
             let directory = try DataDirectory(path: folder)
             let (records, end) = try read(directory)
             #expect((least...least + 2).contains(records) && records % 2 == 0)
-            (least, recovered) = (records, end)
+            least = records
+            recovered = end
             try write(answered, sync: .always, after: recovered, in: directory) { $0.crash() }
             least += answered * 2
         }

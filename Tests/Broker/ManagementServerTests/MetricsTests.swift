@@ -16,7 +16,8 @@ struct MetricsTests {
     private func scrape(_ endpoint: any ServedEndpoint, _ path: String) async throws -> [String: Double] {
         let reply = try await ManagementAPI(endpoint: endpoint).reply(to: "GET \(path)")
         #expect(reply.status == 200)
-        var (values, types) = ([String: Double](), [Substring]())
+        var values = [String: Double]()
+        var types = [Substring]()
         for line in String(decoding: reply.body, as: UTF8.self).split(separator: "\n") where !line.hasPrefix("# HELP ")
         {
             if line.hasPrefix("# TYPE ") {
@@ -103,7 +104,8 @@ struct MetricsTests {
             .map { values[#"rabbitmq_global_\#($0){protocol="amqp091"}"#] }
         }
         let connection = try await ClientConnection.open(try AMQPURI("amqp://\(try #require(broker.amqpAddress))"))
-        let (plain, confirming) = (try await connection.openChannel(), try await connection.openChannel())
+        let plain = try await connection.openChannel()
+        let confirming = try await connection.openChannel()
         try await plain.call(ExchangeDeclare(exchange: "x", type: "fanout"))
         for queue in ["a", "b"] {
             try await plain.call(QueueDeclare(queue: queue))

@@ -99,9 +99,8 @@ struct ClientConnectionTests {
         let body: String
 
         init(_ message: ClientMessage) {
-            (exchange, key) = (
-                message.published.exchange, String(decoding: message.published.routingKey, as: UTF8.self)
-            )
+            exchange = message.published.exchange
+            key = String(decoding: message.published.routingKey, as: UTF8.self)
             properties = try? ContentHeader(decoding: message.header).properties
             body = String(decoding: message.body, as: UTF8.self)
         }

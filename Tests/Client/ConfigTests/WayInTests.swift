@@ -41,7 +41,8 @@ func addedContext(before: String, after: String?) {
 @Test("a text of the form cannot become another field of the file")
 func quotedFields() throws {
     var new = NewContext(name: "a:#'", urls: ["http://localhost:1", "http://[::1]:2"])
-    (new.user, new.tunnelCommand) = ("x', locked: false, theme: '", #"ssh -L "1:a:2" \ # b"#)
+    new.user = "x', locked: false, theme: '"
+    new.tunnelCommand = #"ssh -L "1:a:2" \ # b"#
     let context = try new.checked()
     #expect(context.user == new.user && context.tunnelCommand == [new.tunnelCommand] && context.urls == new.urls)
 }

@@ -35,7 +35,8 @@ import WarrenManagementModel
 
     @Test("a token is kept until shortly before it expires, and requests at the same time share one fetch")
     func expiry() async throws {
-        let (first, second) = (webToken(expiring: 1_100), webToken(expiring: 1_200))
+        let first = webToken(expiring: 1_100)
+        let second = webToken(expiring: 1_200)
         let source = Source([first, second])
         let token = source.token
         async let one = token.value()

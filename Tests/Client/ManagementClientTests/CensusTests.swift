@@ -12,7 +12,8 @@ import WarrenManagementModel
         func line(_ metric: String, _ queue: String, _ more: String = "", _ value: Int) -> String {
             "rabbitmq_detailed_queue_\(metric){vhost=\"/\",queue=\"\(queue)\"\(more)} \(value)\n"
         }
-        let (queues, type) = (leads.sorted { $0.key < $1.key }, #",queue_type="rabbit_quorum_queue""#)
+        let queues = leads.sorted { $0.key < $1.key }
+        let type = #",queue_type="rabbit_quorum_queue""#
         var text = "# TYPE rabbitmq_detailed_queue_messages_ready gauge\n"
         text += #"rabbitmq_detailed_queue_messages_ready{vhost="closed",queue="secret"} 1"# + "\n"
         for (name, ready) in queues { text += line("messages_ready", name, "", ready) }

@@ -100,7 +100,8 @@ import WarrenProxy
 
     @Test("plain http to localhost needs to be allowed if the proxy is another machine")
     func insecure() throws {
-        let (url, proxy) = (try EndpointURL("http://localhost"), try ProxyServer("http://proxy.example"))
+        let url = try EndpointURL("http://localhost")
+        let proxy = try ProxyServer("http://proxy.example")
         #expect(throws: ConfigurationError.insecure(address: url.address)) {
             try RemoteEndpoint(url, credentials: Credentials(user: "u", password: "p"), proxies: .always(proxy))
         }

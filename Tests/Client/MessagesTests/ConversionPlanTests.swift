@@ -75,9 +75,8 @@ struct ConversionPlanTests {
 
     @Test("it needs no policy if the settings stay the same, but keeps a lower policy from adding a TTL")
     func ownPolicy() throws {
-        let (mirroring, expiring) = (
-            policy("ha", ".*", priority: 1, ["ha-mode": "all"]), policy("ttl", "^jobs", ["message-ttl": 5])
-        )
+        let mirroring = policy("ha", ".*", priority: 1, ["ha-mode": "all"])
+        let expiring = policy("ttl", "^jobs", ["message-ttl": 5])
         #expect(try plan(policies: [mirroring]).record.policy == nil && plan(policies: [expiring]).record.policy == nil)
         #expect(try plan(policies: [mirroring, expiring]).record.policy?.definition == ["overflow": "drop-head"])
     }

@@ -169,7 +169,8 @@ struct MessageMoverTests {
             try await broker.declare("old")
             try await broker.declare("new")
             var uri = broker.uri
-            (uri.user, uri.password) = ("billing", "billing")
+            uri.user = "billing"
+            uri.password = "billing"
             let billing = try await ClientConnection.open(uri)
             try await ConnectedBroker(uri: uri, channel: billing.openChannel(), endpoint: broker.endpoint).publish(
                 3, to: "old"

@@ -67,7 +67,8 @@ struct SendingBackTests {
     @Test("a purged message comes back from its file with a key that is not UTF-8")
     func restored() async throws {
         try await withConnectedBroker { broker in
-            let (folder, billing) = (try TemporaryFolder(), QueueID(vhost: "/", name: "billing"))
+            let folder = try TemporaryFolder()
+            let billing = QueueID(vhost: "/", name: "billing")
             let key = Array("order.".utf8) + [0xFF, 0xFE]
             try await broker.declareShop()
             try await broker.publish(to: "shop", key: key)
@@ -98,7 +99,8 @@ struct SendingBackTests {
     @Test("a key from CC still routes the dead letter after a save and a restore", arguments: [false, true])
     func carbonCopy(isShared: Bool) async throws {
         try await withConnectedBroker { broker in
-            let (folder, billing) = (try TemporaryFolder(), QueueID(vhost: "/", name: "billing"))
+            let folder = try TemporaryFolder()
+            let billing = QueueID(vhost: "/", name: "billing")
             try await broker.declareShop()
             try await broker.declare("audit")
             if isShared { try await broker.bind("audit", to: "shop", "main") }
@@ -127,7 +129,8 @@ struct SendingBackTests {
     @Test("a copy can be restored even if its keys cannot be kept, after a warning")
     func restoredWithoutRoute() async throws {
         try await withConnectedBroker { broker in
-            let (folder, billing) = (try TemporaryFolder(), QueueID(vhost: "/", name: "billing"))
+            let folder = try TemporaryFolder()
+            let billing = QueueID(vhost: "/", name: "billing")
             try await broker.declareShop()
             try await broker.declare("order.paid")
             try await broker.bind("order.paid", to: "shop", "#")
@@ -196,9 +199,8 @@ struct SendingBackTests {
             try await broker.rejectAll("jobs")
             _ = try await broker.move(MoveOrder(from: dead, to: .queue("attic"), count: 1))
             #expect(try await broker.sendBack().destinations == ["jobs": 1])
-            let (back, moved) = (
-                try await broker.drain("jobs")[0].properties, try await broker.drain("attic")[0].properties
-            )
+            let back = try await broker.drain("jobs")[0].properties
+            let moved = try await broker.drain("attic")[0].properties
             #expect(back?.headers?.pairs.map(\.name) == ["x-previous-deaths"])
             guard case .table(let deaths)? = back?.headers?["x-previous-deaths"] else {
                 throw EndpointError.malformed("")

@@ -79,7 +79,8 @@ struct TailPlanTests {
             if word == "#" { return (0...key.count).contains { matches(pattern.dropFirst(), key.dropFirst($0)) } }
             return !key.isEmpty && (word == "*" || word == key.first) && matches(pattern.dropFirst(), key.dropFirst())
         }
-        let (patterns, keys) = (all(["a", "b", "*", "#"], upTo: 3), all(["a", "b", "c"], upTo: 4))
+        let patterns = all(["a", "b", "*", "#"], upTo: 3)
+        let keys = all(["a", "b", "c"], upTo: 4)
         var known: [String: Set<Int>] = [:]
         func matched(_ pattern: String) -> Set<Int> {
             let words = pattern.split(separator: ".").map(String.init)[...]

@@ -47,7 +47,9 @@ struct ProxyRulesTests {
         arguments: ["localhost", "127.1.2.3", "[::1]", "[0:0:0:0:0:0:0:1]", "[::ffff:127.0.0.1]"])
     func loopback(name: String) throws {
         #expect(try chosen(name, ["ALL_PROXY": "socks4://unusable"]) == nil)
-        let (host, near, far) = (HostName(name), try ProxyServer("socks5h://localhost"), try ProxyServer("http://p"))
+        let host = HostName(name)
+        let near = try ProxyServer("socks5h://localhost")
+        let far = try ProxyServer("http://p")
         #expect(try ProxyRules.always(near).proxy(for: host, isEncrypted: false) == near)
         let rules: [ProxyRules] = [.direct, .environment, .always(near), .always(far)]
         #expect(rules.map { $0.isThisMachine(host) } == [true, true, false, false])

@@ -143,7 +143,8 @@ struct AdministrationTests {
 
     @Test("an edited parameter gets its hidden password back, unless its address has changed")
     func maskIsNeverSent() {
-        let (stored, shown) = (Fixture.upstream.value, Fixture.upstream.hidingPasswords.value)
+        let stored = Fixture.upstream.value
+        let shown = Fixture.upstream.hidingPasswords.value
         let edited: JSONValue = ["uri": "amqp://fed:***@dc2/%2F", "prefetch-count": 5]
         #expect(
             edited.restoringPasswords(shown: shown, stored: stored) == [

@@ -30,7 +30,9 @@ import Testing
                 let time = state.now + .seconds(5)
                 monitor.queues.value = Page(whole: monitor.history.record(queues, at: time))
                 (monitor.nodes.value, monitor.status) = (nodes, status)
-                (monitor.time, monitor.nodes.sampledAt, monitor.queues.sampledAt) = (time, time, time)
+                monitor.time = time
+                monitor.nodes.sampledAt = time
+                monitor.queues.sampledAt = time
                 monitor.overview.sampledAt = time
                 examiner.examine(&monitor)
                 for case .notify(let notice) in state.update(.monitor(monitor), at: time) { notices.append(notice) }
@@ -112,7 +114,10 @@ import Testing
     @Test("while the board is open a new problem of another context is told, but not those that it opened with")
     func board() throws {
         var state = try ContextFixture.board(notify: Notify())
-        let down = ContextFixture.glance { ($0[0].running, $0[1].diskFreeAlarm) = (false, true) }
+        let down = ContextFixture.glance {
+            $0[0].running = false
+            $0[1].diskFreeAlarm = true
+        }
         _ = state.update(.glance(of: "staging", down), at: state.now + .seconds(5))
         var notices: [Notice] = []
         for case .notify(let notice) in state.update(.tick, at: state.now + .seconds(7)) { notices.append(notice) }

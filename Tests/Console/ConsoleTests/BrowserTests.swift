@@ -66,10 +66,12 @@ struct BrowserTests {
         var state = try Given.browser()
         _ = state.press(["j"])
         let effects = state.submit(after: [.tab, "M"])
-        let (mutation, order) = (try #require(effects.performed), try #require(effects.order))
+        let mutation = try #require(effects.performed)
+        let order = try #require(effects.order)
         #expect(order.target == .origin && !order.keeps && order.listed.map(\.tag) == [1, 3, 5, 7, 9, 11])
         var tally = MoveTally()
-        (tally.moved, tally.gone) = (6, [1, 3, 5, 7, 9, 11])
+        tally.moved = 6
+        tally.gone = [1, 3, 5, 7, 9, 11]
         _ = state.update(.performed(mutation, .success(.moved(tally, by: order))), at: state.now)
         #expect(state.feed?.log.groups.map(\.count) == [4, 2] && state.shows("6 removed"))
     }
@@ -167,7 +169,9 @@ struct BrowserTests {
         #expect(state.submit(after: ["M", .tab, .left]).performed?.words.verb == "read" && state.panel == .queues)
         try state.arrive((0..<12).map(Given.deadLetter))
         var hold = HoldStatus()
-        (hold.held, hold.waiting, hold.isReading) = (12, 30, false)
+        hold.held = 12
+        hold.waiting = 30
+        hold.isReading = false
         let ticket = try #require(state.feed).ticket
         for case .reread(let reading, let mutation) in state.update(.read(.holds(ticket, hold)), at: state.now) {
             _ = state.update(
@@ -177,7 +181,8 @@ struct BrowserTests {
             #expect(state.shows(text), "\(text)")
         }
         let effects = state.press(["y"])
-        let (mutation, order) = (try #require(effects.performed), try #require(effects.order))
+        let mutation = try #require(effects.performed)
+        let order = try #require(effects.order)
         #expect(order.listed.count == 12 && order.remainder == 30)
         #expect(
             state.update(.performed(mutation, .success(.moved(MoveTally(), by: order))), at: state.now).contains(
@@ -319,7 +324,8 @@ struct BrowserTests {
         _ = await state.read(switching, queue)
         #expect(state.prose.contains("will be saved to a copy, about 23M: \(state.copiesDirectory ?? "")/invoices-"))
         let effects = state.press(["y"])
-        let (mutation, order) = (try #require(effects.performed), try #require(effects.order))
+        let mutation = try #require(effects.performed)
+        let order = try #require(effects.order)
         guard case .file(let path) = order.target else { throw EndpointError.malformed("\(order.target)") }
         var tally = MoveTally()
         tally.moved = 20_000

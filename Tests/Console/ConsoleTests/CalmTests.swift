@@ -22,19 +22,24 @@ import Testing
 
     @Test("the age of a problem goes on between two answers for as long as it is written in seconds")
     func problemAges() throws {
-        var (alarmed, examiner) = (healthy, Examiner())
+        var alarmed = healthy
+        var examiner = Examiner()
         alarmed.nodes.value?[0].memAlarm = true
         examiner.examine(&alarmed)
-        var (state, later) = (try console(alarmed), alarmed)
+        var state = try console(alarmed)
+        var later = alarmed
         #expect(state.nextTick == .milliseconds(61_100))
-        (later.time, later.overview.sampledAt) = (.seconds(160), .seconds(160))
+        later.time = .seconds(160)
+        later.overview.sampledAt = .seconds(160)
         _ = state.update(.monitor(later), at: .seconds(160))
         #expect(!state.alarms.isEmpty && state.nextTick == .seconds(170))
     }
 
     @Test("seconds are counted after a key, while a node is down, and while no endpoint answers")
     func counts() throws {
-        var (pressed, down, lost) = (try console(healthy), healthy, healthy)
+        var pressed = try console(healthy)
+        var down = healthy
+        var lost = healthy
         _ = pressed.update(.key("t"), at: .seconds(60))
         down.nodes.value?[0].running = false
         lost.status = .unreachable(.unreachable("mq", reason: "gone"))

@@ -18,9 +18,8 @@ private enum Company {
     /// The first backlog grows towards its limit, and the third drains.
     private static func queues(step: Int) -> [QueueInfo] {
         services.enumerated().flatMap { place, service in
-            let (rate, ready) = (
-                Double(2 + place % 5), [40_000 + 400 * step, 0, 1_900 - 10 * step].dropFirst(place).first ?? 0
-            )
+            let rate = Double(2 + place % 5)
+            let ready = [40_000 + 400 * step, 0, 1_900 - 10 * step].dropFirst(place).first ?? 0
             var work = Fixture.queue(
                 service, "quorum", ready: ready, unacked: place % 3, rates: (place == 0 ? rate + 80 : rate, rate, rate),
                 consumers: 1)
@@ -50,9 +49,8 @@ private enum Company {
         let monitor = Fixture.monitor(
             { monitor in
                 for step in 0...12 {
-                    let (time, listed) = (
-                        Duration.seconds(step * 5), queues(step: step).sorted(by: .messagesReady, descending: true)
-                    )
+                    let time = Duration.seconds(step * 5)
+                    let listed = queues(step: step).sorted(by: .messagesReady, descending: true)
                     monitor.queues.value = Page(whole: monitor.history.record(listed, at: time))
                 }
                 let vhosts = Set(queues(step: 0).map(\.vhost)).sorted().map { VhostInfo(name: $0) }

@@ -16,7 +16,8 @@ enum ContextFixture {
     ) throws -> ConsoleState {
         var settings = ConsoleSettings(themes: try ThemeLibrary(wanted: nil, environment: [:]))
         (settings.contexts, settings.context) = (labels, labels.first { $0.name == name })
-        (settings.lock, settings.notify) = (lock, notify)
+        settings.lock = lock
+        settings.notify = notify
         var state = ConsoleState(settings: settings, monitor: Fixture.monitor().examined, size: size, panel: panel)
         _ = state.update(.tick, at: .seconds(60))
         return state

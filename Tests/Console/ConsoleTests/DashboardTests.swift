@@ -174,7 +174,8 @@ struct DashboardTests {
 
     @Test("a problem counts from when it appeared, and one that was there before is marked as older")
     func since() throws {
-        var (monitor, examiner) = (Fixture.objects(), Examiner())
+        var monitor = Fixture.objects()
+        var examiner = Examiner()
         examiner.examine(&monitor)
         monitor.time = .seconds(100)
         monitor.nodes.value?[1].diskFreeAlarm = true
@@ -186,7 +187,8 @@ struct DashboardTests {
     @Test("a filter hides no problem")
     func filtered() throws {
         var state = try dashboard()
-        let (alarms, header) = (state.alarms, state.lines[0])
+        let alarms = state.alarms
+        let header = state.lines[0]
         state.enter(text: "2/none")
         #expect(state.queues.rows.isEmpty && state.alarms == alarms && state.lines[0] == header)
     }
@@ -211,7 +213,10 @@ struct DashboardTests {
         #expect(state.lines[0].hasPrefix(" http://mq.example:15672  RabbitMQ 3.10.8  ops  vhost:all  nodes 3/3 "))
         #expect(state.lines[0].hasSuffix(" ✖ 1 critical  ▲ 2 warnings  ● live 5s"))
         _ = state.press(["6"])
-        state.receive(at: 120) { ($0.exchanges.sampledAt, $0.channels.sampledAt) = (.seconds(60), .seconds(60)) }
+        state.receive(at: 120) {
+            $0.exchanges.sampledAt = .seconds(60)
+            $0.channels.sampledAt = .seconds(60)
+        }
         #expect(state.lines[0].contains("✖ 1 critical  ▲ 2 warnings"), "the exchanges are not polled here")
         state.receive(at: 125) { monitor in
             monitor.exchanges.value = nil
@@ -234,7 +239,8 @@ struct DashboardTests {
 
     @Test("kept samples without counts, as LavinMQ's, do not end the time without an ack")
     func samplesWithoutCounts() {
-        var (points, queue) = (Ring<QueuePoint>(capacity: 4), Fixture.stalled(ready: 5))
+        var points = Ring<QueuePoint>(capacity: 4)
+        var queue = Fixture.stalled(ready: 5)
         points.record(QueuePoint(queue, at: .seconds(1)))
         queue.messagesUnacknowledged = nil
         points.record(QueuePoint(queue, at: .seconds(9)))
@@ -289,7 +295,8 @@ struct DashboardTests {
             rig.queues[5] = Fixture.queue("hot", "classic", ready: 0, unacked: 0, rates: (900, 900, 900), consumers: 1)
         }
         rig.type("1")
-        let (hot, now) = (QueueID(vhost: "/", name: "hot"), rig.state.now)
+        let hot = QueueID(vhost: "/", name: "hot")
+        let now = rig.state.now
         rig.handle(.news([OverviewPanel.change { $0.ranking.receive([hot], vhost: nil, at: now) }]))
         rig.pass(11)
         #expect(rig.state[OverviewPanel.self].dashboard.queues.prefix(2).map(\.id.name) == ["payments", "hot"])

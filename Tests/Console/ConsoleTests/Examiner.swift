@@ -21,7 +21,8 @@ struct Examiner {
         // The broker has no samples of its clients either.
         for request in diagnosis.requests { diagnosis.record(.unanswered(request), at: now) }
         diagnosis.evaluate(at: now)
-        (monitor.problems, examinedAt) = (diagnosis.log, now)
+        monitor.problems = diagnosis.log
+        examinedAt = now
     }
 
     private func readings(_ monitor: MonitorState, at time: Seconds, ago: Seconds) -> [Reading] {
@@ -97,7 +98,8 @@ extension MonitorState {
 
     /// The same state with the problems of its lists.
     var examined: MonitorState {
-        var (monitor, examiner) = (self, Examiner())
+        var monitor = self
+        var examiner = Examiner()
         examiner.examine(&monitor)
         return monitor
     }

@@ -34,7 +34,8 @@ private func watch(_ state: inout ConsoleState, at now: Double, restart: Double)
             FailoverFixture.event(offset + 100, .available, "warren2", queue: "mail"),
         ]
         timeline.nodes[1].state = .running
-        (timeline.queues[2].leader, timeline.queues[2].online) = ("warren2", ["warren2"])
+        timeline.queues[2].leader = "warren2"
+        timeline.queues[2].online = ["warren2"]
     }
     _ = state.update(.monitor(next), at: next.time)
 }
@@ -157,7 +158,8 @@ func newestFirst() throws {
     var state = try FailoverFixture.console()
     _ = state.press(["z", .tab, "j"])
     func row(_ text: String) -> Int? { state.picture().lastIndex { $0.contains(text) } }
-    let (last, first) = (try #require(row("stored only on warren2")), try #require(row("process died")))
+    let last = try #require(row("stored only on warren2"))
+    let first = try #require(row("process died"))
     #expect(last < first && row("│>") == last + 1 && row("warren3 promoted") == last + 1)
     let next = answer(18_000, state) { $0.events.append(FailoverFixture.event(7_900, .nodeUp, "warren2", by: true)) }
     _ = state.update(.monitor(next), at: next.time)

@@ -239,7 +239,8 @@ func tenThousandQueues() throws {
         // The fastest of several runs: other load on the machine only adds time.
         return try #require((0..<15).map { _ in processorTime { _ = state.render() } }.min())
     }
-    let (few, many) = (try time(queues: 50), try time(queues: 10_000))
+    let few = try time(queues: 50)
+    let many = try time(queues: 10_000)
     #expect(many < few * 4, "50 queues \(few), 10,000 queues \(many)")
 }
 

@@ -93,9 +93,11 @@ func expectGolden(_ seen: String, in file: URL, sourceLocation: SourceLocation =
     }
     let wanted = try String(contentsOf: file, encoding: .utf8)
     guard !seen.utf8.elementsEqual(wanted.utf8) else { return }
-    let (old, new) = (wanted.components(separatedBy: "\n"), seen.components(separatedBy: "\n"))
+    let old = wanted.components(separatedBy: "\n")
+    let new = seen.components(separatedBy: "\n")
     let line = zip(old, new).prefix { $0 == $1 }.count
-    let (was, now) = (old.dropFirst(line).first ?? "", new.dropFirst(line).first ?? "")
+    let was = old.dropFirst(line).first ?? ""
+    let now = new.dropFirst(line).first ?? ""
     Issue.record("\(file.path):\(line + 1) differs:\nwas: \(was)\nnow: \(now)", sourceLocation: sourceLocation)
 }
 

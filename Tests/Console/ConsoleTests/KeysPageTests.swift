@@ -44,7 +44,9 @@ private enum KeysPage {
         parts.append(table("## Keys that several panels share", shared, head: ["Key", "Does"]))
         parts.append("## In one panel")
         for panel in PanelID.allCases {
-            let (both, list, detail) = (panel.type.actions.both, panel.type.actions.list, panel.type.actions.detail)
+            let both = panel.type.actions.both
+            let list = panel.type.actions.list
+            let detail = panel.type.actions.detail
             let own = rows(both) + rows(list, note: " (in the list)") + rows(detail, note: " (in the open object)")
             parts.append(table("### " + panel.name.replacing("-", with: " ").capitalizedFirst, own))
         }

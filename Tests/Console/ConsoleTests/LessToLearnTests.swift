@@ -16,7 +16,9 @@ extension ConsoleState {
     /// Opens the question before a purge with some keys, and answers its reading.
     fileprivate mutating func askToPurge(ready: Int, keys: [Key] = ["p"]) {
         var queue = QueueInfo(vhost: "/", name: "invoices")
-        (queue.type, queue.messagesReady, queue.messagesUnacknowledged) = ("classic", ready, 0)
+        queue.type = "classic"
+        queue.messagesReady = ready
+        queue.messagesUnacknowledged = 0
         for case .reread(let ticket, _) in press(keys) {
             _ = update(.reread(ticket, .success(.purging(queue))), at: now)
         }

@@ -64,7 +64,8 @@ import Testing
         ]
         for (panel, words) in wanted {
             let frame = try Fixture.console(columns: 200, rows: 55, monitor: Screens.monitor(), panel: panel).render()
-            let (text, rows) = (frame.text, (2..<53).map(frame.line))
+            let text = frame.text
+            let rows = (2..<53).map(frame.line)
             #expect(
                 words.allSatisfy(text.contains) && rows.allSatisfy { $0.count == 200 || !$0.contains("│") }, "\(text)")
         }

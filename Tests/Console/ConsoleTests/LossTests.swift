@@ -9,7 +9,8 @@ import Testing
 /// A queue at its limit of 50,000, to which more is published than delivered.
 private func full(_ name: String) -> QueueInfo {
     var queue = Fixture.queue(name, "classic", ready: 50_000, unacked: 0, rates: (199, 80, 80), consumers: 1)
-    (queue.arguments, queue.effectivePolicyDefinition) = (["x-max-length": 50_000], [:])
+    queue.arguments = ["x-max-length": 50_000]
+    queue.effectivePolicyDefinition = [:]
     queue.consumerDetails = Fixture.stalled(ready: 0).consumerDetails
     return queue
 }
@@ -28,7 +29,8 @@ struct LossTests {
     /// A channel as RabbitMQ 4.3 shows it while a full queue refuses all its publishes.
     private static func refused(_ monitor: inout MonitorState) {
         var channel = Fixture.channels[0]
-        (channel.messagesUnconfirmed, channel.messagesUnacknowledged) = (0, 0)
+        channel.messagesUnconfirmed = 0
+        channel.messagesUnacknowledged = 0
         channel.messageStats?.publish = Measured(176, rate: 13.4)
         channel.messageStats?.confirm = Measured(20, rate: 0)
         monitor.channels = Sample(value: Page(whole: [channel]), sampledAt: .seconds(60))

@@ -79,7 +79,8 @@ struct CountingRig {
         switch query {
         case .capabilities:
             var capabilities = EndpointCapabilities(product: .rabbitMQ, version: "4.3.6")
-            (capabilities.countableQueues, capabilities.keepsHistory) = (queues.count, true)
+            capabilities.countableQueues = queues.count
+            capabilities.keepsHistory = true
             return .success(.capabilities(capabilities))
         case .overview:
             var overview = Fixture.overview(step: 0)
@@ -211,7 +212,8 @@ func withoutPrometheus() throws {
 func namingBeyondThePage() throws {
     var rig = try CountingRig { rig in
         rig.queues[3].vhost = "test"
-        (rig.queues[4].vhost, rig.queues[4].name) = ("test", "q1999")
+        rig.queues[4].vhost = "test"
+        rig.queues[4].name = "q1999"
     }
     rig.type(":purge q1999\n")
     #expect(rig.text.contains("2 vhosts contain q1999"))

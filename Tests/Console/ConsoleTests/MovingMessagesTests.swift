@@ -90,7 +90,8 @@ struct MovingMessagesTests {
 
     @Test("a move of no message is a warning with the reason")
     func nothing() throws {
-        var (state, tally) = (try Fixture.console(monitor: Fixture.objects()), MoveTally())
+        var state = try Fixture.console(monitor: Fixture.objects())
+        var tally = MoveTally()
         let order = MoveOrder(from: Self.invoices, to: .origin)
         for reason in [
             "the queue has no ready messages", "7 stay: their headers do not identify a single existing origin queue",

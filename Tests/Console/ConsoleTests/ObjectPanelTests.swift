@@ -207,7 +207,8 @@ func publishing() throws {
     let asked = state.press([.enter])
     let effects = state.answer(asked)
     let mutation = try #require(performed(effects))
-    let (exchange, message) = (mutation.target, try #require(mutation.request as? OutgoingMessage))
+    let exchange = mutation.target
+    let message = try #require(mutation.request as? OutgoingMessage)
     #expect(exchange == ObjectID(vhost: "/", name: "") && message.routingKey == "invoices")
     #expect(message.payload == Array("hello".utf8))
     #expect(message.properties["headers"] == .object(["a": 1, "b": "x"]))

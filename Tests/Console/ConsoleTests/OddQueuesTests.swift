@@ -7,7 +7,8 @@ import Testing
 private func waiting(_ name: String, _ type: QueueType = "classic", _ arguments: [String: JSONValue] = [:]) -> QueueInfo
 {
     var queue = Fixture.queue(name, type, ready: 18, unacked: 0, rates: (0, 0, 0), consumers: 0)
-    (queue.arguments, queue.effectivePolicyDefinition) = (arguments, [:])
+    queue.arguments = arguments
+    queue.effectivePolicyDefinition = [:]
     return queue
 }
 
@@ -46,7 +47,9 @@ struct OddQueuesTests {
     func singleActive() throws {
         var queue = Fixture.stalled(ready: 20)
         var other = ConsumerInfo(consumerTag: "pay-3")
-        (other.prefetchCount, other.ackRequired, other.active) = (10, true, false)
+        other.prefetchCount = 10
+        other.ackRequired = true
+        other.active = false
         other.channelDetails = ChannelDetails(number: 1, user: "pay", peerHost: "10.0.4.18", peerPort: 50_113)
         queue.consumerDetails?.append(other)
         queue.consumers = 2
@@ -116,7 +119,8 @@ struct OddQueuesTests {
                 "! policy twin matches, but chosen has the same priority and was picked arbitrarily",
             ])
         let monitor = Fixture.monitor {
-            ($0.policies, $0.everyQueue) = (Sample(value: policies), Sample(value: Page(whole: [queue])))
+            $0.policies = Sample(value: policies)
+            $0.everyQueue = Sample(value: Page(whole: [queue]))
         }
         var state = try Fixture.console(monitor: monitor, panel: .policies)
         _ = state.press(["!"])
@@ -132,7 +136,8 @@ struct OddQueuesTests {
         let words = "p: the pattern '^(a+)+$' reached the limit of matching on '\(queue.name)'"
         #expect(texts(SettingsInForce(queue, policies).lines) == ["! policy " + words])
         let monitor = Fixture.monitor {
-            ($0.policies, $0.everyQueue) = (Sample(value: policies), Sample(value: Page(whole: [queue])))
+            $0.policies = Sample(value: policies)
+            $0.everyQueue = Sample(value: Page(whole: [queue]))
         }
         let row = try Fixture.console(monitor: monitor, panel: .policies).list.rows.first
         #expect(row?.words == words + "." && row?.role == .warning)

@@ -30,11 +30,11 @@ extension ConsoleState {
 func twoPanelsShareAFrame() throws {
     let queues = try Fixture.console(monitor: Fixture.objects(), panel: .queues)
     let nodes = try Fixture.console(columns: 60, monitor: Fixture.objects(), panel: .nodes)
-    let (left, right) = (
-        Rect(column: 0, row: 1, columns: 80, rows: 20), Rect(column: 80, row: 1, columns: 60, rows: 20)
-    )
+    let left = Rect(column: 0, row: 1, columns: 80, rows: 20)
+    let right = Rect(column: 80, row: 1, columns: 60, rows: 20)
     let lines = queues.lines(Size(columns: 140, rows: 22), [(.nodes, right), (.queues, left)])
-    let (first, second) = (queues.render(), nodes.render())
+    let first = queues.render()
+    let second = nodes.render()
     let alone = (2..<22).map { first.line($0) + second.line($0) }
     #expect(lines == [""] + alone + [""])
     #expect(lines[3].contains("invoices") && lines[3].contains("rabbit@mq-1"))

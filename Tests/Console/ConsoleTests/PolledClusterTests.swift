@@ -28,7 +28,9 @@ private struct PolledCluster {
         let time = now / .milliseconds(1)
         var queue = Fixture.queue("orders", "quorum", ready: 0, unacked: 0, rates: (0, 0, 0), consumers: 1)
         let members = nodes.prefix(3)
-        (queue.leader, queue.members, queue.online) = ("mq-1", members.map(\.name), members.map(\.name))
+        queue.leader = "mq-1"
+        queue.members = members.map(\.name)
+        queue.online = members.map(\.name)
         let replicas = members.map { node in
             var replica = ReplicaStatus(node: node.name)
             let role = node.name == "mq-1" ? "leader" : "follower"

@@ -46,7 +46,8 @@ enum ReadingFixture {
         ]
         message.properties.headers?["error"] = reason == "rejected" ? .string("card declined") : nil
         message.properties.headers?["x-death"] = .array([.table(death)])
-        (message.exchange, message.tag) = ("dlx", UInt64(number + 1))
+        message.exchange = "dlx"
+        message.tag = UInt64(number + 1)
         return message
     }
 
@@ -91,7 +92,8 @@ enum ReadingFixture {
 
     /// The screens for the goldens.
     static func screens(_ size: Size) throws -> [(String, ConsoleState)] {
-        var (list, message) = (try tail(size: size), try tail(size: size))
+        var list = try tail(size: size)
+        var message = try tail(size: size)
         _ = list.press(["k"]) + message.press([.enter])
         var stream = try Fixture.console(columns: size.columns, rows: size.rows, monitor: monitor(), panel: .streams)
         _ = stream.press([.enter]) + stream.update(.read(.firstOffset(events, .success(100))), at: stream.now)
@@ -114,7 +116,8 @@ extension ConsoleState {
     mutating func hold(_ messages: [ReadMessage]) throws -> [Effect] {
         try arrive(messages)
         var hold = HoldStatus()
-        (hold.held, hold.isReading) = (messages.count, false)
+        hold.held = messages.count
+        hold.isReading = false
         return update(.read(.holds(try #require(feed).ticket, hold)), at: now)
     }
 

@@ -38,7 +38,8 @@ struct ReadingTests {
 
     @Test("skipped messages and a lost connection are shown, also in another panel")
     func truth() throws {
-        var (state, status) = (try Given.tail(), Given.status)
+        var state = try Given.tail()
+        var status = Given.status
         status.skipped = 1_203
         try state.arrive([], status)
         #expect(state.shows("at least 1,203 skipped"))
@@ -132,7 +133,8 @@ struct ReadingTests {
     @Test("a binary body opens as hex, and no control character reaches the screen at any size")
     func hostile() throws {
         var message = Given.message(0, body: "\u{1B}[2J\u{7}\u{0}a")
-        (message.key, message.properties.headers) = (Array("\u{1B}]0;x\u{7}".utf8), ["\u{1B}c": .string("\r\n\u{9B}")])
+        message.key = Array("\u{1B}]0;x\u{7}".utf8)
+        message.properties.headers = ["\u{1B}c": .string("\r\n\u{9B}")]
         for size in [Size(columns: 40, rows: 10), Size(columns: 80, rows: 24), Size(columns: 160, rows: 48)] {
             var state = try Given.tail(0, size: size)
             try state.arrive([message])

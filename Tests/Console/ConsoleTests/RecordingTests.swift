@@ -8,7 +8,8 @@ import Testing
 
 /// A console that has seen four refreshes, five seconds apart from 00:01:05 on, with a memory alarm in the third.
 private func watched() throws -> ConsoleState {
-    var (state, examiner) = (try Fixture.console(), Examiner())
+    var state = try Fixture.console()
+    var examiner = Examiner()
     for step in 1...4 {
         var monitor = Fixture.monitor { monitor in
             monitor.time = .seconds(60 + 5 * step)
@@ -33,7 +34,8 @@ private func watched() throws -> ConsoleState {
     deinit { try? FileManager.default.removeItem(at: folder) }
 
     @discardableResult private func record(limit: Int = .max) throws -> ConsoleState {
-        var (state, recorder) = (try watched(), Recorder(writer: try RecordingWriter(path: path, limit: limit)))
+        var state = try watched()
+        var recorder = Recorder(writer: try RecordingWriter(path: path, limit: limit))
         try recorder.save(&state, isLast: true)
         return state
     }
@@ -171,7 +173,8 @@ private func watched() throws -> ConsoleState {
     )
     func eventsSurvive() throws {
         let file = EventFile(beside: ActionLog(file: folder.appending(path: "actions.jsonl")))
-        var (state, recorder) = (try watched(), Recorder(events: file))
+        var state = try watched()
+        var recorder = Recorder(events: file)
         _ = state.update(.performed(.purgeQueue(QueueID(vhost: "/", name: "mail")), .success(.accepted)), at: state.now)
         try recorder.save(&state)
         let events = try file.load(of: state.brokerName)

@@ -24,10 +24,13 @@ extension Fixture {
     static let drillReport: DrillReport = {
         var report = DrillReport(.transactions)
         var check = DrillReport.Check(claim: "A commit is all or nothing.", did: "Committed to two queues.")
-        (check.verdict, check.saw) = (.failsAsDocumented, "The queues have 10 and 5 messages.")
+        check.verdict = .failsAsDocumented
+        check.saw = "The queues have 10 and 5 messages."
         check.table = DrillReport.Table(
             ["queue", "messages"], rows: [["free", "10"], ["full", "5"]], bars: [10, 5])
-        (report.checks, report.seconds, report.broker) = ([check], 12, "RabbitMQ 4.3.6, 1 node")
+        report.checks = [check]
+        report.seconds = 12
+        report.broker = "RabbitMQ 4.3.6, 1 node"
         report.finish()
         return report
     }()
@@ -96,7 +99,8 @@ struct ReliabilityPanelTests {
 
     @Test("a read-only console fixes nothing and drills only a throw-away cluster")
     func readOnly() throws {
-        var (audit, drills) = (try console(.audit, isReadOnly: true), try console(.drills, isReadOnly: true))
+        var audit = try console(.audit, isReadOnly: true)
+        var drills = try console(.drills, isReadOnly: true)
         _ = audit.press(["j", "r"]) + drills.press(["H"])
         #expect(audit.dialog == nil && drills.dialog == nil)
         #expect(drills.press(["D"]) == [.perform(.runDrills([.transactions], isHere: false))])

@@ -12,7 +12,9 @@ import Testing
 
     private func answer(_ change: (inout MonitorState) -> Void = { _ in }) -> String? {
         var queue = Fixture.queue("orders", "quorum", ready: 0, unacked: 0, rates: (0, 0, 0), consumers: 1)
-        (queue.leader, queue.members, queue.online) = (Self.nodes[0], Self.nodes, Self.nodes)
+        queue.leader = Self.nodes[0]
+        queue.members = Self.nodes
+        queue.online = Self.nodes
         return StopAnswer(Self.nodes[0], Fixture.monitor(change, queues: [queue]))?.text
     }
 

@@ -103,7 +103,8 @@ struct SideEffectTests {
 
     private func exchange(_ name: String, _ type: String = "fanout", autoDelete: Bool = false) -> ExchangeInfo {
         var exchange = ExchangeInfo(vhost: "/", name: name)
-        (exchange.type, exchange.autoDelete) = (type, autoDelete)
+        exchange.type = type
+        exchange.autoDelete = autoDelete
         return exchange
     }
 
@@ -185,7 +186,10 @@ struct SideEffectTests {
     func lateStatistics() async throws {
         let (free, full) = (
             queue("jobs") { $0.effectivePolicyDefinition = [:] },
-            queue("jobs") { ($0.policy, $0.effectivePolicyDefinition) = ("cap", ["max-length": 20]) }
+            queue("jobs") {
+                $0.policy = "cap"
+                $0.effectivePolicyDefinition = ["max-length": 20]
+            }
         )
         let publish = Mutation.publish(id(""), OutgoingMessage(routingKey: "jobs", payload: []))
         let drop = ["A length limit drops 1 message from the head of jobs."]

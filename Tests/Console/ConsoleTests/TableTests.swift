@@ -17,7 +17,8 @@ struct TableTests {
         ]
         var table = Table(columns, longestCells: Table.longestCells(of: [0, 1, 2], in: columns))
         table.sort = (2, true)
-        (self.table, theme) = (table, try ThemeLibrary.builtIn()[0])
+        self.table = table
+        theme = try ThemeLibrary.builtIn()[0]
     }
 
     private func picture(width: Int) -> Frame {
@@ -90,7 +91,8 @@ struct TableTests {
     @Test("the selection colours the row and leaves a problem its colour")
     func selection() {
         let frame = picture(width: 18)
-        let (name, ready) = (frame[1, 2].style, frame[17, 2].style)
+        let name = frame[1, 2].style
+        let ready = frame[17, 2].style
         #expect(name.background == theme.style(.selection).background && ready.background == name.background)
         #expect(ready.foreground == theme.style(.critical).foreground && name.foreground != ready.foreground)
     }

@@ -13,7 +13,9 @@ private struct Tourist {
     /// The keys and the changes so far.
     var keys: [String] = []
     var changes: [String] = []
-    private var (isFreed, isCrashed, deadLetters) = (false, false, 92)
+    private var isFreed = false
+    private var isCrashed = false
+    private var deadLetters = 92
 
     init(hasCluster: Bool = true, isReadOnly: Bool = false) throws {
         var settings = ConsoleSettings(themes: try Fixture.themes.get(), isReadOnly: isReadOnly)
@@ -87,7 +89,8 @@ private struct Tourist {
         var result = mutation.words.verb == "purge" ? MutationResult.removed(3_000) : .accepted
         if let order = mutation.request as? MoveOrder, order.target == .origin {
             var tally = MoveTally()
-            (tally.moved, deadLetters) = (deadLetters, 0)
+            tally.moved = deadLetters
+            deadLetters = 0
             result = .moved(tally, by: order)
         }
         isFreed = isFreed || mutation.words.verb == "close"

@@ -26,7 +26,8 @@ func stuckClient() throws {
         queue.consumerDetails?[0].channelDetails?.client = ClientName(given: "pay-worker-2")
         monitor.queue = Sample(value: queue, sampledAt: .seconds(60))
         monitor.queues.value?.items[3] = queue
-        (monitor.wiring.value, monitor.connections.value) = (nil, nil)
+        monitor.wiring.value = nil
+        monitor.connections.value = nil
     }
     var state = try Fixture.console(monitor: monitor)
     _ = state.press(["j", "j", "j", .enter])

@@ -32,7 +32,8 @@ struct TerminalKindTests {
 
     @Test("without colours the picture's own background is plain, and others stand out in reverse")
     func monoBackground() {
-        let (plain, selection) = (Color.rgb(18, 22, 27), Color.rgb(23, 58, 94))
+        let plain = Color.rgb(18, 22, 27)
+        let selection = Color.rgb(23, 58, 94)
         #expect(
             ColorDepth.mono.adapt(Style(background: plain, attributes: .bold), plain: plain) == Style(attributes: .bold)
         )

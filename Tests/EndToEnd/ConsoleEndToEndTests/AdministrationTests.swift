@@ -14,7 +14,8 @@ struct AdministrationTests {
     @Test("a user that is set up by keys may do over AMQP what the console says, also after an export and an import")
     func setUpAndRestore() async throws {
         let broker = try await TestBroker.rabbitMQ(try #require(RabbitMQRelease.available.last))
-        let (address, uri) = (try #require(broker.managementURL), try AMQPURI(broker.uri))
+        let address = try #require(broker.managementURL)
+        let uri = try AMQPURI(broker.uri)
         let headless = try HeadlessConsole(address, mover: MessageMover { () in [uri] })
         let shop = Shop(headless: headless, address: address, port: broker.amqpPort)
         do {

@@ -15,7 +15,8 @@ struct CommandLineTests {
                 [Repository.warren, "snapshot", "--connect", url, "--format", "json", "--panel", panel],
                 environment: ["WARREN_USER": "guest", "WARREN_PASSWORD": password])
         }
-        let (queues, exchanges) = (try snapshot("queues"), try snapshot("exchanges"))
+        let queues = try snapshot("queues")
+        let exchanges = try snapshot("exchanges")
         #expect(queues.status == 0 && queues.output.contains("orders") && !queues.output.contains("amq.topic"))
         #expect(exchanges.status == 0 && exchanges.output.contains("amq.topic") && !exchanges.output.contains("orders"))
         let refused = try snapshot("queues", password: "wrong")
@@ -72,7 +73,8 @@ struct CommandLineTests {
 
     @Test("the broker inside the console writes its log to a file")
     func log() async throws {
-        let (port, state) = (try FreePort.next(), try TemporaryFolder())
+        let port = try FreePort.next()
+        let state = try TemporaryFolder()
         let terminal = try await TmuxSession(
             [Repository.warren, "--amqp-port", "\(port)"], environment: ["XDG_STATE_HOME": state.path])
         try await terminal.wait(forText: " live")

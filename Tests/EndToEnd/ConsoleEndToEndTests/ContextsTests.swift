@@ -27,7 +27,8 @@ struct ContextsTests {
     @Test(
         "a purge hits only the context on the screen, the embedded broker runs on, and a new problem runs the command")
     func switching() async throws {
-        let (production, port) = (try await TestBroker.warren(), try FreePort.next())
+        let production = try await TestBroker.warren()
+        let port = try FreePort.next()
         let embedded = "amqp://guest:guest@127.0.0.1:\(port)/%2F"
         let terminal = try await console(
             ["--amqp-port", "\(port)", "--patience", "2"],
@@ -88,7 +89,9 @@ struct ContextsTests {
         "with a private authority, a client certificate and tokens that expire, the console reads and moves messages",
         arguments: RabbitMQRelease.available(.v4_3))
     func tokens(release: RabbitMQRelease) async throws {
-        let (key, https, amqps) = (folder.path + "/signing", try FreePort.next(), try FreePort.next())
+        let key = folder.path + "/signing"
+        let https = try FreePort.next()
+        let amqps = try FreePort.next()
         let files = Repository.root.appending(path: "Tests/Client/AMQPClientTests/Certificates").path
         _ = try Command.output(["openssl", "genrsa", "-out", key, "2048"])
         _ = try Command.output(["openssl", "rsa", "-in", key, "-pubout", "-out", key + ".pem"])

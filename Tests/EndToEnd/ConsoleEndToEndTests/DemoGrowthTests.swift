@@ -9,7 +9,8 @@ struct DemoGrowthTests {
 
     @Test("needs no more memory and disk in its second three minutes than in its first")
     func flat() async throws {
-        let (folder, temporary) = (try TemporaryFolder(), try TemporaryFolder())
+        let folder = try TemporaryFolder()
+        let temporary = try TemporaryFolder()
         let pidFile = folder.path + "/pid"
         let terminal = try await TmuxSession(
             ["sh", "-c", #"echo $$ >"$1"; exec "$0" demo"#, Repository.warren, pidFile],

@@ -40,7 +40,8 @@ struct MainUsesTests {
 
     @Test("without a terminal the demo tells its story, loses no message, and leaves nothing behind")
     func demo() throws {
-        let (state, temporary) = (try TemporaryFolder(), try TemporaryFolder())
+        let state = try TemporaryFolder()
+        let temporary = try TemporaryFolder()
         let story = try Command.output(
             [Repository.warren, "demo"], environment: ["XDG_STATE_HOME": state.path, "TMPDIR": temporary.path])
         let steps = story.split(separator: "\n").filter {

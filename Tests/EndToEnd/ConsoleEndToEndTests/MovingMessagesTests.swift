@@ -235,9 +235,10 @@ struct EncryptedMoveTests {
 
     /// tinyproxy carries HTTP and amqps to the named address; microsocks carries HTTP and AMQP to the reported listener.
     private func movesThroughProxies(_ broker: TestBroker, amqps: (uri: String, port: Int)) async throws {
-        let (folder, http, socks, api) = (
-            try TemporaryFolder(), try FreePort.next(), try FreePort.next(), try FreePort.next()
-        )
+        let folder = try TemporaryFolder()
+        let http = try FreePort.next()
+        let socks = try FreePort.next()
+        let api = try FreePort.next()
         try FileManager.default.createDirectory(atPath: folder.path + "/warren", withIntermediateDirectories: true)
         let config = """
             contexts:
@@ -279,7 +280,8 @@ struct EncryptedMoveTests {
 
         // 0.0.0.0 reaches this machine, but is no loopback address: the variables apply.
         let variables = ["http_proxy": "http://ops:s3cret@127.0.0.1:\(http)", "no_proxy": "example"]
-        let (snapshot, perf) = (["snapshot", "--insecure", "--connect"], ["perf", "--uri"])
+        let snapshot = ["snapshot", "--insecure", "--connect"]
+        let perf = ["perf", "--uri"]
         let commands = [
             (snapshot + ["http://0.0.0.0:\(api)"], "there"),
             (snapshot + ["http://0.0.0.0:\(broker.httpPorts[0])"], "of http_proxy did not open a tunnel to port"),

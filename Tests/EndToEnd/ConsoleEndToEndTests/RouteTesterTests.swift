@@ -41,7 +41,9 @@ struct RouteTesterTests {
 
         var routed = 0
         for number in (0..<count).flatMap({ [$0, $0, $0, $0] }) {
-            let (exchange, key, headers) = (RandomRoutes.exchanges(number)[0], random.key(), random.headers())
+            let exchange = RandomRoutes.exchanges(number)[0]
+            let key = random.key()
+            let headers = random.headers()
             let template = PublishTemplate(
                 exchange: exchange, routingKey: key, mandatory: false,
                 properties: BasicProperties(headers: FieldTable(json: headers)))
@@ -89,7 +91,8 @@ private struct RandomRoutes {
     }
 
     mutating func declare(_ number: Int, on channel: ClientChannel) async throws {
-        let (exchanges, queues) = (Self.exchanges(number), Self.queues(number))
+        let exchanges = Self.exchanges(number)
+        let queues = Self.queues(number)
         let types = exchanges.map { _ in any(["direct", "topic", "topic", "fanout", "headers"]) }
         for (name, type) in zip(exchanges, types) {
             let alternate = any([nil, nil, "missing", any(exchanges), any(exchanges)])

@@ -74,7 +74,8 @@ struct TailTests {
     }
 
     private func tail(_ headless: HeadlessConsole, _ publisher: Publisher) async throws {
-        let (channel, endpoint) = (publisher.channel, headless.client.endpoint)
+        let channel = publisher.channel
+        let endpoint = headless.client.endpoint
         try await channel.call(all: ["real", "dead"].map { QueueDeclare(queue: $0, durable: true) })
         try await channel.call(QueueBind(queue: "real", exchange: "amq.topic", routingKey: "order.*"))
         try await channel.call(QueueBind(queue: "dead", exchange: "amq.fanout"))
@@ -141,7 +142,8 @@ struct TailTests {
                 try await terminal.wait(forText: "unroutable")
                 try await terminal.confirm("Tail")
                 try await terminal.wait(forText: "busy")
-                let (before, pressedAt) = (nacks.load(ordering: .relaxed), ContinuousClock.now)
+                let before = nacks.load(ordering: .relaxed)
+                let pressedAt = ContinuousClock.now
                 try terminal.press(key)
                 try await eventually("the end of the temporary queue") {
                     try await endpoint.everyQueue(vhost: "/").contains { $0.exclusive == true } ? nil : true

@@ -65,12 +65,15 @@ struct ReportTests {
     func liveGaps() {
         var whole = BrokerSnapshot(source: "", broker: EndpointCapabilities(product: .rabbitMQ, version: "4.3"))
         whole.queues = [QueueInfo(vhost: "/", name: String(repeating: "a", count: 30) + "!")]
-        var (refused, limited) = (whole, whole)
+        var refused = whole
+        var limited = whole
         refused.gaps = ["Consumers were not checked."]
         limited.policies = [PolicyInfo(vhost: "/", name: "o", pattern: "^(a+)+$", definition: ["max-length": 9])]
-        var (operated, exchanging) = (limited, limited)
+        var operated = limited
+        var exchanging = limited
         operated.policies[0].isOperator = true
-        (exchanging.queues, exchanging.exchanges) = ([], [ExchangeInfo(vhost: "/", name: whole.queues[0].name)])
+        exchanging.queues = []
+        exchanging.exchanges = [ExchangeInfo(vhost: "/", name: whole.queues[0].name)]
 
         let unknown = BrokerSnapshot(source: "", broker: EndpointCapabilities(product: .other("MQ"), version: "4.3"))
         #expect(AuditReport(whole).grade != nil)

@@ -16,7 +16,8 @@ final class TestVhost: Sendable {
 
     init(_ vhost: String, at endpoint: Endpoint, amqpPort: Int) async throws {
         try await endpoint.declareVhost(name: vhost)
-        (self.vhost, self.endpoint) = (vhost, endpoint)
+        self.vhost = vhost
+        self.endpoint = endpoint
         broker = try await endpoint.capabilities()
         nodes = try await endpoint.nodes().map(\.name)
         address = AMQPURI(host: "127.0.0.1", port: amqpPort, user: "guest", password: "guest", virtualHost: vhost)

@@ -17,7 +17,8 @@ private func survey(_ versions: [String], queues: String = "[]", policies: [Poli
         node.version = version
         return node
     }
-    (survey.queues, survey.policies) = (try decoded(queues), policies)
+    survey.queues = try decoded(queues)
+    survey.policies = policies
     return survey
 }
 
@@ -84,7 +85,8 @@ struct UpgradeTests {
         let policies = ["mirroring-policy ha", "mirroring-policy ha (fix)"]
         #expect(try list("").found == ["unfinished-conversion jobs (fix)"] + policies)
         for nodes in [cluster, ["3.13.7"]] {
-            let (held, remedy) = (try list("", on: nodes), "First finish the conversion of jobs.")
+            let held = try list("", on: nodes)
+            let remedy = "First finish the conversion of jobs."
             #expect(held.items[1].remedy == remedy && held.text.contains { $0.hasSuffix(remedy) })
         }
         #expect(try list(#",{"vhost":"/","name":"jobs","policy":"ha"}"#).found == list("").found)

@@ -227,7 +227,8 @@ import WarrenManagementModel
         for (name, count, ready, unacked) in groups {
             for number in 0..<count {
                 var queue = QueueInfo(vhost: "/", name: "\(name)-\(number)")
-                (queue.arguments, queue.state) = (name == "delay" ? delay : [:], name == "down" ? "down" : "running")
+                queue.arguments = name == "delay" ? delay : [:]
+                queue.state = name == "down" ? "down" : "running"
                 settings.append(queue)
                 counts.append(
                     QueueCounts.Entry(
@@ -251,8 +252,10 @@ import WarrenManagementModel
 /// Seen on RabbitMQ 4.3.6: the newest sample of a queue had more messages than the list that was read 1.4 s before it.
 @Test("a growing queue does not seem to have fallen where the broker's samples meet the first reading")
 private func seam() {
-    var (history, listed) = (Timeline<Sample>(), Sample(nil))
-    (listed.ready, listed.published) = (280, 341)
+    var history = Timeline<Sample>()
+    var listed = Sample(nil)
+    listed.ready = 280
+    listed.published = 341
     history.record(listed, at: 0.5)
     let figures = ["messages_ready": [289, 272, 253, 231], "publish": [351, 333, 314, 293]]
     history.prepend(KeptCounters(figures: figures), at: 1.9)

@@ -16,9 +16,12 @@ struct Situation: Sendable, CustomTestStringConvertible {
         on version: String = "4.3.6",
         _ build: @escaping @Sendable (inout Scene, Int) throws -> Void
     ) {
-        (testDescription, self.alarm, self.words, self.minutes, self.version, self.build) = (
-            name, alarm, words, minutes, version, build
-        )
+        testDescription = name
+        self.alarm = alarm
+        self.words = words
+        self.minutes = minutes
+        self.version = version
+        self.build = build
     }
 
     func watch(findsCauses: Bool = true) throws -> Watch {
@@ -55,7 +58,8 @@ private let consumers: [Situation] = [
     },
     Situation("a job empties its queue once a minute") { $0.queue("export", ready: $1 % 60, acked: $1 - $1 % 60) },
     Situation("a job polls every four minutes", minutes: 10) {
-        let (done, runs) = ($1 - $1 % 240, $1 / 240 + 1)
+        let done = $1 - $1 % 240
+        let runs = $1 / 240 + 1
         $0.queue(
             "export", ready: $1 - done,
             more: [

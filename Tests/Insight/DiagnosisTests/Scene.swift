@@ -37,7 +37,8 @@ struct Scene {
 
     static func node(_ name: String, hasAlarm: Bool = false) -> NodeInfo {
         var node = NodeInfo(name: name)
-        (node.memAlarm, node.diskFreeAlarm) = (hasAlarm, false)
+        node.memAlarm = hasAlarm
+        node.diskFreeAlarm = false
         return node
     }
 

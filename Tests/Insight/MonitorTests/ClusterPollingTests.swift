@@ -216,7 +216,8 @@ func idleWatched() {
 func watchedBesideReplicated() {
     func info(_ name: String, _ type: QueueType, on node: String, rate: Double?) -> QueueInfo {
         var queue = QueueInfo(vhost: "/", name: name)
-        (queue.type, queue.node) = (type, node)
+        queue.type = type
+        queue.node = node
         queue.messageStats = MessageStats()
         queue.messageStats?.publish = Measured(1, rate: rate)
         return queue

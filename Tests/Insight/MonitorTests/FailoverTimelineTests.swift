@@ -44,7 +44,8 @@ func usualPauses() {
 @Test("an election that is shorter than the usual pause is an outage all the same")
 func shortElection() {
     let queue = Fixture.confirms("q", "quorum", every: 100, leader: "warren1", now: 12_000)
-    var (answer, recording) = (ClusterTimeline(now: 12_000, wallClock: 0, queues: [queue]), ClusterLog())
+    var answer = ClusterTimeline(now: 12_000, wallClock: 0, queues: [queue])
+    var recording = ClusterLog()
     answer.events = [
         Fixture.event(0, .nodeDown, "warren2"), Fixture.event(2, .leaderLost, "warren2", queue: "q"),
         Fixture.event(23, .leaderElected, "warren1", queue: "q"),
@@ -59,7 +60,8 @@ func shortElection() {
 func quickerPublishers(isDemo: Bool) {
     var queue = Fixture.confirms("q", "quorum", silent: 10_000...10_079, leader: nil, now: 12_000)
     for bucket in 0..<350 where bucket % 10 != 0 { queue.confirms[bucket] = 0 }
-    var (answer, recording) = (ClusterTimeline(now: 12_000, wallClock: 0, queues: [queue]), ClusterLog())
+    var answer = ClusterTimeline(now: 12_000, wallClock: 0, queues: [queue])
+    var recording = ClusterLog()
     answer.events = [Fixture.event(0, .nodeDown, "warren2")]
     answer.clients = isDemo ? .init(confirmed: 1, lost: 0, duplicated: 0) : nil
     recording.merge(answer)

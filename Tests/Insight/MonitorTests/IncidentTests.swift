@@ -177,7 +177,8 @@ func shrunkenCluster() {
 
 @Test("many elections do not push the failure of a node out of the log")
 func manyElections() {
-    var (log, timeline) = (ClusterLog(), ClusterTimeline(now: 1_000, wallClock: 0))
+    var log = ClusterLog()
+    var timeline = ClusterTimeline(now: 1_000, wallClock: 0)
     timeline.events =
         [.init(at: 0, kind: .nodeDown, node: "a")]
         + (1...500).map { .init(at: Double($0), kind: .leaderElected, node: "b", queue: "q") }
@@ -208,11 +209,13 @@ func calmPace() {
     let situation = NodeWatch.Situation(
         cluster: observer().cluster, queues: queues.map { QueueLeadership(.placed($0.name, .quorum, on: names)) },
         leaderless: [], endpoint: 0)
-    var (now, asked) = (Duration.zero, [NodeWatch.Question]())
+    var now = Duration.zero
+    var asked = [NodeWatch.Question]()
     while now < .seconds(30) {
         let (questions, wake) = watch.plan(situation, at: now)
         for question in questions { _ = watch.finish(question, .members([:]), at: now) }
-        (now, asked) = (wake, asked + questions)
+        now = wake
+        asked = asked + questions
     }
     #expect(asked.count { $0.kind == .heartbeat(neighbour: nil) } == 90)
     #expect(asked.count { $0.kind == .members } == 30)
@@ -228,10 +231,12 @@ func lateQuestion() {
         cluster: observer(isBalanced: true).cluster, queues: [QueueLeadership(.placed("q", .quorum, on: names))],
         leaderless: [],
         endpoint: 0)
-    var (now, times) = (Duration.zero, [Duration]())
+    var now = Duration.zero
+    var times = [Duration]()
     while now < .seconds(8) {
         let (questions, wake) = watch.plan(situation, at: now)
-        (times, now) = (times + questions.filter { $0.kind == .members }.map { _ in now }, wake)
+        times = times + questions.filter { $0.kind == .members }.map { _ in now }
+        now = wake
     }
     #expect(times == (0..<8).map(Duration.seconds))
 }
@@ -239,9 +244,8 @@ func lateQuestion() {
 @Test("a queue that is deleted while a node is away has not lost its leader")
 func deletedInOutage() {
     let missed: Answers = [1_000.0, 2_000].map { ("a", $0, .list(["a": .up, "b": .up, "c": .gone], drained: [])) }
-    var (observer, queue) = (
-        observer(after: [("c", 500, .heartbeat(.refused))] + missed), QueueInfo(vhost: "/", name: "q")
-    )
+    var observer = observer(after: [("c", 500, .heartbeat(.refused))] + missed)
+    var queue = QueueInfo(vhost: "/", name: "q")
     (queue.type, queue.leader, queue.members, queue.online) = ("quorum", "a", names, names)
     observer.record([QueueLeadership(queue)], from: 2_000)
     let members = names.map { name in

@@ -26,7 +26,8 @@ import WarrenManagementModel
     func filterFollowsCounts() {
         let ids = ["a", "b", "c"].map { QueueID(vhost: "/", name: $0) }
         let filter = QueueFilter("ready>0", canJudge: { _ in true }, passes: { queue, _ in queue.messagesReady != 0 })
-        var (list, history) = (CountedList(), History())
+        var list = CountedList()
+        var history = History()
         func count(_ ready: [Int]) {
             let entries = zip(ids, ready).map { QueueCounts.Entry($0, ready: $1) }
             list.store(CountedQueues(QueueCounts(entries: entries, source: .prometheus(nodes: []))), at: .zero)

@@ -110,7 +110,8 @@ import WarrenMonitor
 
     @Test("when an endpoint dies the next one answers and is named; the data stays meanwhile")
     func moves() async throws {
-        let (first, second) = (ScriptedEndpoint("http://a:1"), ScriptedEndpoint("http://b:2"))
+        let first = ScriptedEndpoint("http://a:1")
+        let second = ScriptedEndpoint("http://b:2")
         try await polling([first, second]) { client, log in
             #expect(try await log.state { $0.overview.value != nil }.endpoint == "http://a:1")
             first.script.withLock { $0.error = .unreachable("http://a:1", reason: "connection refused") }

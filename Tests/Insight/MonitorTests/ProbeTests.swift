@@ -23,7 +23,8 @@ func probeIsWatched() {
     var core = core()
     var reading = ProbeReading(probeName, at: 1_000)
     (reading.nodes, reading.queues) = ([.init(name: "a")], [.init(name: probeName.name + ".1")])
-    (reading.confirmed, reading.lost) = (40, 1)
+    reading.confirmed = 40
+    reading.lost = 1
     _ = core.apply(.probed(reading), at: .seconds(2))
     #expect(core.state.watched.map(\.name) == [probeName.name + ".1"])
     reading.hasEnded = true

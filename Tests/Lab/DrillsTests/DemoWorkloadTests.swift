@@ -134,7 +134,8 @@ struct DemoWorkloadTests {
 
     @Test("a new problem comes twice in ten minutes, and not in the first five")
     func episodes() {
-        let (repairs, start) = (DemoRepairs(), ContinuousClock.now)
+        let repairs = DemoRepairs()
+        let start = ContinuousClock.now
         let troubled = (0..<20).filter { minute in
             DemoFlow.all.contains {
                 $0.trouble == nil && repairs.trouble(of: $0, at: start + .seconds(60 * minute + 30)) != nil

@@ -19,7 +19,8 @@ struct DrillTests {
         stopped: @escaping @Sendable () -> Void = {}
     ) async throws -> DrillReport {
         var options = DrillOptions()
-        (options.duration, options.measuring) = (.seconds(1), .milliseconds(100))
+        options.duration = .seconds(1)
+        options.measuring = .milliseconds(100)
         let cluster = try await RunningCluster.start(ClusterOptions(allowsFaults: true))
         var target = DrillTarget(
             nodes: try cluster.amqpAddresses.map { try AMQPURI("amqp://\($0)") }, management: [cluster.endpoint],
@@ -95,7 +96,12 @@ struct DrillTests {
     @Test("without a way to crash nodes, those steps are skipped with the reason")
     func skips() async throws {
         let report = try await run(
-            .cluster, change: { ($0.control, $0.management, $0.whyNoCrashes) = (nil, [], "no command") })
+            .cluster,
+            change: {
+                $0.control = nil
+                $0.management = []
+                $0.whyNoCrashes = "no command"
+            })
         #expect(report.checks.map(\.verdict) == [.holds, .skipped] && report.verdict == .skipped)
         #expect(report.checks.last?.saw == "It requires a crash: no command.")
     }

@@ -19,7 +19,10 @@ struct Given {
         -> QueueInfo
     {
         var queue = QueueInfo(vhost: "/", name: name)
-        (queue.type, queue.autoDelete, queue.consumers, queue.effectivePolicyDefinition) = (type, false, 0, [:])
+        queue.type = type
+        queue.autoDelete = false
+        queue.consumers = 0
+        queue.effectivePolicyDefinition = [:]
         for (key, value) in arguments { queue.arguments["x-" + key] = value }
         return queue
     }
@@ -34,7 +37,8 @@ struct Given {
     func exchange(_ name: String, _ type: String, _ routes: KeyValuePairs<String, String>, alternate: String? = nil)
         -> Given
     {
-        var (next, exchange) = (self, ExchangeInfo(vhost: "/", name: name))
+        var next = self
+        var exchange = ExchangeInfo(vhost: "/", name: name)
         exchange.type = type
         exchange.arguments["alternate-exchange"] = alternate.map(JSONValue.string)
         next.exchanges.append(exchange)

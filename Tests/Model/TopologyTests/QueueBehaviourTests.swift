@@ -74,8 +74,10 @@ struct QueueBehaviourTests {
         arguments: ["4.2.5", "4.3.6"])
     func acquired(other: String) throws {
         let json = #"[{"name": "a", "rabbitmq_version": "\#(other)"}]"#
-        var (queue, message) = (Given.queue("q", "quorum"), message(deliveries: 0))
-        (queue.members, message.acquiredCount) = (["a"], 20)
+        var queue = Given.queue("q", "quorum")
+        var message = message(deliveries: 0)
+        queue.members = ["a"]
+        message.acquiredCount = 20
         let nodes = try JSONDecoder().decode([NodeInfo].self, from: Data(json.utf8))
         #expect(behaviour(queue, nodes: nodes).losses(returning: message, heldSince: nil).isEmpty == (other == "4.3.6"))
     }
@@ -123,7 +125,8 @@ struct QueueBehaviourTests {
         #expect(behaviour(queue).hazards(heldSince: Self.now) == [])
         queue.consumers = 1
         #expect(behaviour(queue).hazards(heldSince: Self.now) == [.overflow(maxLength: 5)])
-        (queue.consumers, queue.type) = (0, "quorum")
+        queue.consumers = 0
+        queue.type = "quorum"
         #expect(behaviour(queue, "3.13.7").hazards(heldSince: Self.now) == [.overflow(maxLength: 5)])
     }
 

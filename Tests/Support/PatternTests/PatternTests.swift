@@ -142,7 +142,8 @@ struct LimitTests {
 
     @Test("a match takes the same steps on every thread and at every time")
     func deterministic() async {
-        let (pattern, name) = (pattern, name(8))
+        let pattern = pattern
+        let name = name(8)
         let counts = await withTaskGroup(of: Int.self) { group in
             for _ in 0..<20 {
                 group.addTask {

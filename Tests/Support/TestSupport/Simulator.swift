@@ -12,7 +12,10 @@ public struct Simulator: Sendable {
         public var isReadable = false
 
         /// An ordinary world, or one with a mistake.
-        public init(seed: UInt64, mistake: String? = nil) { (self.seed, self.mistake) = (seed, mistake) }
+        public init(seed: UInt64, mistake: String? = nil) {
+            self.seed = seed
+            self.mistake = mistake
+        }
     }
 
     /// The result of a run. The same setup has the same outcome in every process.
@@ -28,7 +31,9 @@ public struct Simulator: Sendable {
 
         /// - Parameter statistics: A struct with a count for each kind of event.
         public init(hash: UInt64, statistics: Any, failure: String?, lines: [String] = []) {
-            (self.hash, self.failure, self.lines) = (hash, failure, lines)
+            self.hash = hash
+            self.failure = failure
+            self.lines = lines
             counts = Mirror(reflecting: statistics).children.reduce(into: [:]) { $0[$1.label ?? ""] = $1.value as? Int }
         }
     }
@@ -42,7 +47,9 @@ public struct Simulator: Sendable {
 
     /// Makes a simulator.
     public init(name: String, mistakes: [String: [String]], run: @escaping @Sendable (Setup) -> Outcome) {
-        (self.name, self.mistakes, self.run) = (name, mistakes, run)
+        self.name = name
+        self.mistakes = mistakes
+        self.run = run
     }
 
     /// One line for each of the first seeds, for comparison with another process.
@@ -72,7 +79,8 @@ public struct Simulator: Sendable {
                 throw failure(setup, "is not the same run the second time")
             }
             let found = failure(setup, reason)
-            (setup.isPlanted, setup.isReadable) = (false, false)
+            setup.isPlanted = false
+            setup.isReadable = false
             if let reason = run(setup).failure { throw failure(setup, "fails without the mistake: \(reason)") }
             return found
         }

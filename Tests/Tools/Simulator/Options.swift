@@ -42,14 +42,18 @@ struct Options {
             case "--hashes": printsHashes = true
             case "--mistakes": mode = .mistakes
             case "--worker": mode = .worker
-            case "--mistake", "--world-of": (mistake, isPlanted) = (rest.popFirst() ?? "", word == "--mistake")
+            case "--mistake", "--world-of":
+                mistake = rest.popFirst() ?? ""
+                isPlanted = word == "--mistake"
             case "--seeds", "--first", "--jobs", "--replay":
                 guard let number = rest.popFirst().flatMap({ UInt32($0) }), number > 0 else { return nil }
                 switch word {
                 case "--seeds": count = UInt64(number)
                 case "--first": first = UInt64(number)
                 case "--jobs": jobs = Int(number)
-                default: (mode, first) = (.replay, UInt64(number))
+                default:
+                    mode = .replay
+                    first = UInt64(number)
                 }
             default:
                 guard let named = all.first(where: { $0.name == word }) else { return nil }

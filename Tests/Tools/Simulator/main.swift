@@ -82,7 +82,8 @@ func findMistakes(_ simulator: Simulator, _ options: Options) -> Bool {
 /// Prints the steps of one seed, and returns whether it passes.
 func replay(_ simulator: Simulator, _ options: Options) -> Bool {
     var setup = Simulator.Setup(seed: options.first, mistake: options.mistake)
-    (setup.isPlanted, setup.isReadable) = (options.isPlanted, true)
+    setup.isPlanted = options.isPlanted
+    setup.isReadable = true
     let outcome = simulator.run(setup)
     let counts = outcome.counts.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }.joined(separator: ", ")
     say((outcome.lines + [counts, outcome.failure ?? "passed"]).joined(separator: "\n"))

@@ -299,7 +299,8 @@ final class Channel {
             method = first
         } else {
             guard case .request(let asked, let noWait)? = waiting else { return }
-            (method, isSilent) = (asked, noWait)
+            method = asked
+            isSilent = noWait
             waiting = nil
         }
         currentMethod = method.id

@@ -416,7 +416,8 @@ extension Connection {
         if isPublish, channel == lastChannel {
             publishesInRow? &+= 1
         } else {
-            (publishesInRow, lastChannel) = (nil, channel)
+            publishesInRow = nil
+            lastChannel = channel
         }
     }
 

@@ -43,7 +43,10 @@ final class ChangeSequence {
         guard let slice = nextSlice(in: node) else { return node.answerControl(request, result) }
         var waiting = slice.count
         func answered(_ answer: Answer) {
-            if case (.done, .failed) = (result, answer) { (result, stages) = (answer, []) }
+            if case (.done, .failed) = (result, answer) {
+                result = answer
+                stages = []
+            }
             waiting -= 1
             guard waiting == 0 else { return }
             node.later(
@@ -88,8 +91,12 @@ extension TopologyChange {
     fileprivate func event(by user: String?) -> BrokerEvent? {
         let (id, isRemoved): (Setting.ID, Bool)
         switch self {
-        case .setSetting(let setting): (id, isRemoved) = (setting.id, false)
-        case .clearSetting(let cleared): (id, isRemoved) = (cleared, true)
+        case .setSetting(let setting):
+            id = setting.id
+            isRemoved = false
+        case .clearSetting(let cleared):
+            id = cleared
+            isRemoved = true
         default: return nil
         }
         guard [.user, .permission, .topicPermission].contains(id.kind) else { return nil }

@@ -169,7 +169,8 @@ struct DefinitionsImport {
 
     private mutating func add(_ change: TopologyChange, of policy: Policy, in vhost: String) {
         let present = vhosts[vhost]?.present ?? []
-        var (budget, turn) = (Pattern.Budget(), Turn.early)
+        var budget = Pattern.Budget()
+        var turn = Turn.early
         let pattern = try? Pattern(policy.pattern)
         // A pattern that reaches the limit may match.
         if present.contains(where: { (try? pattern?.matches($0.name, budget: &budget)) != false }) {
@@ -186,7 +187,8 @@ struct DefinitionsImport {
     }
 
     private mutating func add(exchange: BrokerDefinitions.Declaration) throws(EndpointError) {
-        let (name, vhost) = (exchange.name, try vhost(exchange.vhost, of: "exchange '\(exchange.name)'"))
+        let name = exchange.name
+        let vhost = try vhost(exchange.vhost, of: "exchange '\(exchange.name)'")
         guard !Self.isReserved(name), vhosts[vhost]?.exchanges[name] == nil else { return }
         let item = EmbeddedEndpoint.title(exchange: name, vhost)
         try EmbeddedEndpoint.check(name: name, of: item)
@@ -206,7 +208,8 @@ struct DefinitionsImport {
     }
 
     private mutating func add(queue: BrokerDefinitions.Declaration) throws(EndpointError) {
-        let (name, vhost) = (queue.name, try vhost(queue.vhost, of: "queue '\(queue.name)'"))
+        let name = queue.name
+        let vhost = try vhost(queue.vhost, of: "queue '\(queue.name)'")
         guard !Self.isServerNamed(name), vhosts[vhost]?.queues[name] == nil else { return }
         let item = EmbeddedEndpoint.title(queue: name, vhost)
         guard (1...255).contains(name.utf8.count) else { throw .refused(item, reason: "a name has 1 to 255 bytes") }

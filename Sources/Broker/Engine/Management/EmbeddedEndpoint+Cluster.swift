@@ -34,7 +34,8 @@ extension EmbeddedEndpoint {
         _ work: @escaping @Sendable (Node, _ reply: @escaping @Sendable (Value) -> Void) -> Void
     ) async throws(EndpointError) -> (known: Value, all: [Value], nodes: [String]) {
         let answers: [(node: String, index: UInt64, value: Value)] = try await askAll { node, reply in
-            let (name, index) = (node.configuration.name, node.topology.index)
+            let name = node.configuration.name
+            let index = node.topology.index
             work(node) { reply((name, index, $0)) }
         }
         guard let known = answers.first(where: { $0.node == address }) ?? answers.max(by: { $0.index < $1.index })

@@ -77,7 +77,8 @@ extension EmbeddedEndpoint {
     ) async throws(EndpointError) -> (queues: [QueueInfo], exchanges: [ExchangeInfo]) {
         var queues = QueuePageRequest(vhost: vhost)
         var exchanges = ListRequest(vhost: vhost)
-        (queues.pageSize, exchanges.pageSize) = (.max, .max)
+        queues.pageSize = .max
+        exchanges.pageSize = .max
         return (
             try await self.queues(queues).items.sorted { $0.id < $1.id },
             try await self.exchanges(exchanges).items

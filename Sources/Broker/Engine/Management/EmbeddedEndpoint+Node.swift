@@ -20,7 +20,8 @@ extension EmbeddedEndpoint: NodeInspecting {
         var figures: NodeFigures = try await ask(evenStarting: true) { node, reply in
             var figures = NodeFigures(overview: node.overview(QueueSums()), node: node.nodeInfo())
             figures.overview.queueTotals = QueueTotals()
-            (figures.overview.objectTotals.queues, figures.overview.objectTotals.consumers) = (nil, nil)
+            figures.overview.objectTotals.queues = nil
+            figures.overview.objectTotals.consumers = nil
             node.addTotals(to: &figures)
             guard ofQueues else { return reply(figures) }
             figures.queues.reserveCapacity(node.topology.queues.slots.count)
@@ -46,16 +47,20 @@ extension Node {
         switch queue.contents {
         case .relayed: return
         case .classic(let classic):
-            (found.ready, found.readyBytes) = (classic.readyCount, classic.readyBytes)
-            (found.unacked, found.unackedBytes) = (queue.unackedCount, queue.unackedBytes)
+            found.ready = classic.readyCount
+            found.readyBytes = classic.readyBytes
+            found.unacked = queue.unackedCount
+            found.unackedBytes = queue.unackedBytes
             found.consumers = queue.consumers.count
             found.memory = classic.residentBytes
             found.published = Int(clamping: queue.counters.publish)
         case .quorum(let quorum):
             if let status = replicaStatus(of: queue) { figures.replicas.append((found.id, status)) }
             guard let member = quorum.member, member.replica.isLeader else { return }
-            (found.ready, found.readyBytes) = (member.machine.readyCount, member.machine.readyBytes)
-            (found.unacked, found.unackedBytes) = (member.machine.unackedCount, member.machine.unackedBytes)
+            found.ready = member.machine.readyCount
+            found.readyBytes = member.machine.readyBytes
+            found.unacked = member.machine.unackedCount
+            found.unackedBytes = member.machine.unackedBytes
             found.deadLetters = member.machine.keptCount
             found.consumers = member.machine.consumerCount
             found.memory = member.machine.residentBytes

@@ -47,7 +47,8 @@ extension Node {
         guard alarms.isMemoryShort else { return }
         // Look again even if nothing happens: this closes one connection at a time.
         watchMemory()
-        var (all, largestMessage) = (0, 0)
+        var all = 0
+        var largestMessage = 0
         for connection in connections.values where !connection.isRelay {  // order-free: a sum and a maximum
             let unfinished = connection.unfinished
             all += unfinished.bytes

@@ -22,7 +22,10 @@ struct QueueMemoryScan {
     mutating func proceed(_ queues: borrowing SlotList<Queue>) -> Bool {
         guard var (rest, found) = running else { return false }
         // The list has closed its gaps, so unread queues have moved to the front: begin again.
-        if rest.upperBound > queues.slots.count { (rest, found) = (queues.slots.indices, Sums()) }
+        if rest.upperBound > queues.slots.count {
+            rest = queues.slots.indices
+            found = Sums()
+        }
         for case let queue? in queues.slots[rest.prefix(Limits.countedPerSlice)] {
             guard let stored = queue.stored else { continue }
             found.residentBytes += stored.residentBytes

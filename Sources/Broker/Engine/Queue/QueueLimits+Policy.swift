@@ -32,7 +32,8 @@ extension QueueLimits {
         if policy.doubt != nil {
             // The undecided policy may refuse messages or dead-letter them, so the arguments drop nothing. The length
             // stays limited, and the times of an operator policy hold: the choice of a name must not evade them.
-            (merged.rejectsPublishes, merged.deadLettersRefused) = (true, false)
+            merged.rejectsPublishes = true
+            merged.deadLettersRefused = false
             (merged.messageTTL, merged.expires) = (sooner(nil, "message-ttl"), sooner(nil, "expires"))
         }
         return merged

@@ -48,7 +48,9 @@ struct QueueLimits: Hashable {
         switch try reader.text("x-overflow") {
         case nil, "drop-head": break
         case "reject-publish": rejectsPublishes = true
-        case "reject-publish-dlx": (rejectsPublishes, deadLettersRefused) = (true, true)
+        case "reject-publish-dlx":
+            rejectsPublishes = true
+            deadLettersRefused = true
         default: throw reader.invalid("x-overflow", "invalid_overflow")
         }
     }

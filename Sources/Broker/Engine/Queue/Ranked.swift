@@ -11,7 +11,8 @@ extension Deque where Element: Ranked {
     @inline(__always)
     mutating func enter(_ consumer: Element) {
         guard let last, last.priority < consumer.priority else { return append(consumer) }
-        var (low, high) = (0, count - 1)
+        var low = 0
+        var high = count - 1
         while low < high {
             let middle = (low + high) / 2
             if self[middle].priority >= consumer.priority { low = middle + 1 } else { high = middle }

@@ -48,7 +48,9 @@ final class Rights {
         self.user = user
         self.host = host
         version = node.topology.settingsVersion
-        (configure, write, read) = (Rule(permission?.configure), Rule(permission?.write), Rule(permission?.read))
+        configure = Rule(permission?.configure)
+        write = Rule(permission?.write)
+        read = Rule(permission?.read)
         publishesAnywhere = write.allowsAll && !host.settings.has(.topicPermission, user)
         impersonates = node.user(named: user)?.tags.contains("impersonator") ?? false
     }

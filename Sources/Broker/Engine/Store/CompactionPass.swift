@@ -69,7 +69,8 @@ final class CompactionPass {
         else { return end(in: node) }
         guard node.store.space.mayCopy(size.bytes) else {
             // If the pass ended here, the next one would copy in vain: only a whole pass learns how much is needed.
-            (isParked, lacksRoom) = (true, true)
+            isParked = true
+            lacksRoom = true
             return
         }
         step = .look

@@ -60,6 +60,7 @@ final class ConfirmRun {
 
     init(_ number: UInt64, of channel: Channel) {
         self.channel = channel
-        (first, last) = (number, number)
+        first = number
+        last = number
     }
 }

@@ -88,7 +88,8 @@ final class JournalSpace {
 
     /// Size above which the journal is compacted.
     private var allowance: Int {
-        let (needed, segmentBytes) = (neededBytes, node.configuration.segmentBytes)
+        let needed = neededBytes
+        let segmentBytes = node.configuration.segmentBytes
         guard node.alarms.isDiskShort else {
             return max(segmentBytes * Limits.minJournalSegments, needed * Limits.journalFactor)
         }

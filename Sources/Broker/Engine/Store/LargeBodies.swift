@@ -174,8 +174,10 @@ final class LargeBodies {
 
     /// Moves a body's chunks to another record instead of copying them. Nothing else may use the old record.
     func moveChunks(from old: RecordPosition, to new: RecordPosition) {
-        let (source, target) = (store.memory.bytes(of: old), store.memory.bytes(of: new))
-        let (from, to) = (MessageRecord.shape(of: source), MessageRecord.shape(of: target))
+        let source = store.memory.bytes(of: old)
+        let target = store.memory.bytes(of: new)
+        let from = MessageRecord.shape(of: source)
+        let to = MessageRecord.shape(of: target)
         guard from.isChunked, from.chunkCount == to.chunkCount else { return }
         let id = MessageRecord.bodyID(of: source, from)
         MessageRecord.setBodyID(id, of: target, to)
@@ -190,8 +192,10 @@ final class LargeBodies {
     /// Shares a body's chunks with another record, because others still use the old one. All chunks must be in memory.
     /// The journal gets a second copy.
     func shareChunks(of old: RecordPosition, with new: RecordPosition) {
-        let (source, target) = (store.memory.bytes(of: old), store.memory.bytes(of: new))
-        let (from, to) = (MessageRecord.shape(of: source), MessageRecord.shape(of: target))
+        let source = store.memory.bytes(of: old)
+        let target = store.memory.bytes(of: new)
+        let from = MessageRecord.shape(of: source)
+        let to = MessageRecord.shape(of: target)
         MessageRecord.setBodyID(0, of: target, to)
         for index in 0..<from.chunkCount {
             let memory = MessageRecord.chunk(index, of: source, from).memory
@@ -205,7 +209,9 @@ final class LargeBodies {
     /// Copies a chunk if its body is still needed; returns how many bytes were written.
     func rewriteChunk(_ record: JournalRecord) -> Int {
         guard let found = ChunkRecord(record.payload), let position = records[found.body] else { return 0 }
-        let (id, number, part) = (found.body, found.index, found.bytes)
+        let id = found.body
+        let number = found.index
+        let part = found.bytes
         let bytes = store.memory.bytes(of: position)
         let shape = MessageRecord.shape(of: bytes)
         guard number < UInt64(shape.chunkCount) else { return 0 }

@@ -216,7 +216,8 @@ final class MessageStore {
     /// Cancels the record of the last stop, which the next delivery makes untrue.
     func journalStart() {
         _ = append(.stopped, byteCount: 0)
-        (startEnd, isFlushDue) = (journal.appended, true)
+        startEnd = journal.appended
+        isFlushDue = true
     }
 
     /// Whether the disk has the record of `journalStart`, if there is one. Nothing may be delivered before.
@@ -307,7 +308,10 @@ final class MessageStore {
         node.timers.insert(Timer(deadline: node.now.advanced(milliseconds: Limits.flushMilliseconds), target: .flush))
     }
 
-    func flushTimerFired() { (isFlushTimerSet, isFlushDue) = (false, true) }
+    func flushTimerFired() {
+        isFlushTimerSet = false
+        isFlushDue = true
+    }
 
     private func write() {
         isFlushDue = false
@@ -353,7 +357,8 @@ final class MessageStore {
     /// The disk has failed. Nothing is stored any more, and the node closes all connections (fail-stop).
     func fail(_ error: StorageError) {
         guard failure == nil else { return }
-        (failure, openRun) = (error, nil)
+        failure = error
+        openRun = nil
         while let waiter = waiters.popFirst() { waiter.event.fail(error, in: node) }
         node.storageFailed(error)
     }

@@ -168,7 +168,9 @@ struct ChunkRecord {
     init?(_ payload: UnsafeRawBufferPointer) {
         var reader = ByteReader(payload)
         guard let body = reader.uint64(), let index = reader.uint64() else { return nil }
-        (self.body, self.index, bytes) = (body, index, reader.rest)
+        self.body = body
+        self.index = index
+        bytes = reader.rest
     }
 }
 

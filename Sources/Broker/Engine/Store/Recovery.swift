@@ -165,7 +165,8 @@ private final class Recovery {
     private func allocate(
         chunked publish: PublishRecord, at location: JournalLocation
     ) -> RecordPosition? {
-        let (message, shape) = (publish.message, publish.shape)
+        let message = publish.message
+        let shape = publish.shape
         guard let id = publish.bodyID, id != 0 else { return nil }
         let known = store.bodies[id]
         if let known, isCopy(publish, of: known) {
@@ -334,7 +335,9 @@ extension MessageStore {
         _ messages: RecoveredMessages, to queue: Queue?
     ) -> (restored: Int, discarded: Int, unreadable: Int) {
         let stored = queue?.isDurable == true ? queue?.storedOrNew() : nil
-        var (restored, discarded, unreadable) = (0, 0, 0)
+        var restored = 0
+        var discarded = 0
+        var unreadable = 0
         // The metadata is up to date here. If another node leads the queue, this one has a mirror's copy.
         let isCopy = queue?.isLocal == false
         messages.removeRemaining { entry in

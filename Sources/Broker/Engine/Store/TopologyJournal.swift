@@ -75,7 +75,8 @@ final class TopologyJournal {
             rewrite = rest
             return false
         }
-        (floor, byteCount) = (rest.floor, rest.bytes)
+        floor = rest.floor
+        byteCount = rest.bytes
         return true
     }
 

@@ -113,7 +113,8 @@ extension Node {
         _ current: FieldTable
     ) throws(ProtocolException) {
         for argument in names {
-            let (new, old) = (received[argument], current[argument])
+            let new = received[argument]
+            let old = current[argument]
             let texts: (String, String)
             switch (new, old) {
             case (nil, nil): continue

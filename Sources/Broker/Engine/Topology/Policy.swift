@@ -146,7 +146,8 @@ struct PolicyChoice {
     mutating func current(in policies: Policies, for name: String, _ subject: PolicySubject) -> Policy? {
         if let found, found.version == policies.version { return found.policy }
         let (policy, steps) = policies.effective(for: name, subject)
-        (found, self.steps) = ((policies.version, policy), steps)
+        found = (policies.version, policy)
+        self.steps = steps
         if subject == .exchange, let doubt = policy?.doubt { policies.reportDoubt(name, doubt) }
         return policy
     }

@@ -49,7 +49,9 @@ final class PolicyRollout {
             return false
         }
         let done = unanswered
-        (isRunning, rest, unanswered) = (false, nil, [])
+        isRunning = false
+        rest = nil
+        unanswered = []
         for request in done { node.answerControl(request, .done) }
         return true
     }

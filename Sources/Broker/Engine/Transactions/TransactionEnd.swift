@@ -222,8 +222,11 @@ final class TransactionEnd: CommitWaiter {
     /// A delivery to settle has gone back to its queue meanwhile: gives up the commit and tells the client.
     private func giveUp(in node: Node) {
         preparation?.abort(in: node)
-        let (unpublished, unsettled) = (publishes, settlements)
-        (publishes, settlements, phase) = ([], [], .over)
+        let unpublished = publishes
+        let unsettled = settlements
+        publishes = []
+        settlements = []
+        phase = .over
         releaseRelays()
         for publish in unpublished { if let record = publish.message.record { node.store.release(record) } }
         guard let channel = waitingChannel(in: node) else {

@@ -244,7 +244,8 @@ final class TransactionOutbox: CommitWaiter {
     /// sent again.
     func lost() {
         relay?.close()
-        (relay, channel) = (nil, nil)
+        relay = nil
+        channel = nil
         if case .sent = phase { isUncertain = true }
         guard case .settling = phase else {
             phase = .sending(next: 0)

@@ -190,8 +190,11 @@ package final class FileStorage: Storage, @unchecked Sendable {
     /// Fills a file with zeros for the next segment: writing into existing blocks costs the disk half as much as making
     /// a file grow. If this fails, or little room is left on the disk, the segment is a file that grows.
     private func prepare() {
-        let (name, draft) = (preparedName, preparedName + ".new")
-        let (directory, sync, roomBytes) = (directory, sync, roomBytes)
+        let name = preparedName
+        let draft = preparedName + ".new"
+        let directory = directory
+        let sync = sync
+        let roomBytes = roomBytes
         preparer.run {
             guard access(name, F_OK) != 0, directory.freeBytes.map({ $0 / Self.plenty >= roomBytes }) ?? true,
                 let file = try? SystemCall.open(draft, O_WRONLY | O_CREAT, doing: "made")

@@ -69,7 +69,8 @@ public final class JournalBatch: @unchecked Sendable {
 
     /// Adds the checksums. The thread that writes the batch does this, to save the loop the time.
     public func seal() {
-        let (memory, bytes) = (memory, bytes)
+        let memory = memory
+        let bytes = bytes
         var place = BatchHeader.byteCount
         while var record = RecordHeader(bytes, at: place) {
             let payload = memory + place + RecordHeader.byteCount

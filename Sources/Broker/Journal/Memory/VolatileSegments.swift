@@ -23,7 +23,10 @@ public final class VolatileSegments {
         @usableFromInline let words: UInt32
 
         @inlinable
-        init(size: Int) { (references, words) = (1, UInt32(truncatingIfNeeded: size >> 3)) }
+        init(size: Int) {
+            references = 1
+            words = UInt32(truncatingIfNeeded: size >> 3)
+        }
 
         @inlinable var size: Int { Int(words) << 3 }
     }

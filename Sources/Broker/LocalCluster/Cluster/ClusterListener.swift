@@ -56,7 +56,8 @@ final class ClusterListener {
 
     private func open(_ driver: NodeDriver) {
         isOpening = true
-        let (host, number) = (port.reserved.host, port.reserved.port)
+        let host = port.reserved.host
+        let number = port.reserved.port
         let bound = NIOLoopBound(self, eventLoop: eventLoop)
         AMQPListener.bind(host: host, port: number, tls: port.tls, driver: driver).hop(to: eventLoop).whenComplete {
             result in

@@ -136,7 +136,8 @@ final class ClusterNode: NodeLoop, @unchecked Sendable {
 
     /// After a tick: the AMQP port is open only while the node serves.
     private func look(at node: Node) {
-        let (isServing, isInMinority) = (node.isServing, node.isInMinority)
+        let isServing = node.isServing
+        let isInMinority = node.isInMinority
         let before = view.withLock { $0 }
         guard isServing != before.isServing || isInMinority != before.isInMinority else { return }
         if isServing != before.isServing { listen(for: isServing ? driver : nil) }
@@ -175,7 +176,8 @@ final class ClusterNode: NodeLoop, @unchecked Sendable {
         update { view in
             let failure = view.listenFailure
             view = View()
-            (view.listenFailure, view.wasStopped) = (failure, inOrder)
+            view.listenFailure = failure
+            view.wasStopped = inOrder
         }
         asks.giveUp()
     }

@@ -27,7 +27,8 @@ extension RunningCluster: TimelineRecording {
     /// Events and confirms of the last `seconds`, including those recorded by nodes that have died since.
     package func timeline(seconds: Int) async throws(EndpointError) -> ClusterTimeline {
         // Both clocks are read at the same moment, so that event times can be converted to wall-clock time.
-        let (now, wallClock) = (ClusterEvents.now, Date().timeIntervalSince1970)
+        let now = ClusterEvents.now
+        let wallClock = Date().timeIntervalSince1970
         let span = UInt64(min(max(1, seconds), ClusterTimeline.secondsMax)) * 1_000_000_000
         let start = TimelineReading.start(
             from: Instant(nanoseconds: now.nanoseconds - min(span, now.nanoseconds)))

@@ -103,7 +103,8 @@ package final class RunningCluster: Sendable {
             }
         }
         if let failed = cluster.nodes.first(where: { !$0.state.isListening }) {
-            let (failure, port) = (failed.state.listenFailure, failed.ports[0].reserved)
+            let failure = failed.state.listenFailure
+            let port = failed.ports[0].reserved
             try? await cluster.stop()
             throw failure
                 ?? ListenError(

@@ -28,7 +28,10 @@ package struct BrokerPorts: Sendable {
         let distance = isOnly ? 1 : nodes
         amqps = amqps ?? amqp.map { $0 == 0 ? 0 : 5672 - distance }
         https = https ?? http.map { $0 == 0 ? 0 : 15672 - distance }
-        if isOnly { (amqp, http) = (nil, nil) }
+        if isOnly {
+            amqp = nil
+            http = nil
+        }
     }
 
 }

@@ -11,7 +11,8 @@ extension RunningServices {
         trouble: @escaping @Sendable (String) -> Void, progress: @escaping @Sendable (DataDirectory.Progress) -> Void
     ) async throws -> RunningServices {
         var options = options
-        (options.port, options.amqps) = (ports.amqp, ports.amqps(management.tls))
+        options.port = ports.amqp
+        options.amqps = ports.amqps(management.tls)
         guard options.nodes > 1 else {
             let broker = try await RunningBroker.start(
                 node, host: options.host, port: options.port, amqps: options.amqps, data: options.data,
@@ -46,7 +47,8 @@ extension RunningServices {
         host: String, port: Int?, isEncrypted: Bool, settings: ManagementSettings
     ) async throws -> RunningServices {
         guard let port else { return self }
-        var (running, settings) = (self, settings)
+        var running = self
+        var settings = settings
         settings.servesOnlyMetrics = true
         do {
             for (place, endpoint) in nodeEndpoints.enumerated() {

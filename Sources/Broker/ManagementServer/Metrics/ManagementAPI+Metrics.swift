@@ -13,7 +13,8 @@ extension ManagementAPI {
 
     /// The same for the families and the virtual hosts that the query names; each may be named several times.
     func detailedMetrics(_ request: APIRequest) async throws -> APIReply {
-        let (families, vhosts) = (request.values(of: "family"), request.values(of: "vhost"))
+        let families = request.values(of: "family")
+        let vhosts = request.values(of: "vhost")
         var text = try await self.text(
             of: Scrape(families: families, vhosts: vhosts.isEmpty ? nil : Set(vhosts.map(\.exact))))
         try await unrestricted.addClusterMetrics(families, to: &text)

@@ -185,7 +185,10 @@ enum MetricFamilies {
             _ channel: String, _ global: String, _ help: String,
             _ value: @escaping @Sendable (MessageStats) -> Measured?
         ) {
-            (self.channel, self.global, self.help, self.value) = (channel, global, help, value)
+            self.channel = channel
+            self.global = global
+            self.help = help
+            self.value = value
         }
     }
 

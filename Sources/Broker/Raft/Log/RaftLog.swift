@@ -99,7 +99,8 @@ struct RaftLog: Sendable {
 
     /// The entry before the last ones up to an index: at most `count` entries with at most `bytes`.
     func index(before index: UInt64, count: UInt64, bytes: Int) -> UInt64 {
-        var (position, left) = (index, bytes)
+        var position = index
+        var left = bytes
         while position > base.index, index - position < count {
             left -= self[position].payload.bytes.count
             if left < 0 { break }

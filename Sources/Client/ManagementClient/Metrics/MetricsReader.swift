@@ -77,7 +77,8 @@ struct MetricsReader {
         for place in unled {
             let old = entries[place]
             entries[place] = QueueCounts.Entry(old.id, type: old.type)
-            (entries[place].delivered, entries[place].settled) = (old.delivered, old.settled)
+            entries[place].delivered = old.delivered
+            entries[place].settled = old.settled
         }
         return entries
     }

@@ -124,9 +124,8 @@ final class MetricsScraper: Sendable {
         vhosts: Set<ExactName>, only vhost: String?
     ) async -> [Result<NodeMetrics, Failure>] {
         let isRabbitMQ310 = overview.warrenVersion == nil && overview.rabbitmqVersion?.hasPrefix("3.10.") == true
-        let (reader, nodes) = (
-            MetricsReader(family, vhosts: vhosts, hasEscapes: !isRabbitMQ310), overview.listeningNodes
-        )
+        let reader = MetricsReader(family, vhosts: vhosts, hasEscapes: !isRabbitMQ310)
+        let nodes = overview.listeningNodes
         return await withTaskGroup(of: (Int, Result<NodeMetrics, Failure>).self) { group in
             for (place, target) in targets.enumerated() {
                 group.addTask { (place, await self.ask(target, among: nodes, with: reader, only: vhost)) }

@@ -26,7 +26,9 @@ extension ConfirmDialog: ConsoleDialog {
     }
 
     func draw(_ state: ConsoleState, _ canvas: inout Canvas) {
-        let (words, vhost, width) = (mutation.words, mutation.target.vhost, canvas.dialogWidth)
+        let words = mutation.words
+        let vhost = mutation.target.vhost
+        let width = canvas.dialogWidth
         let place = "\(vhost.isEmpty ? "on" : "vhost \(vhost) on") \(state.monitor.endpoint)"
         var lines: [DialogLine] = [.text(words.title, .title), .text(place, .dim)]
         lines += (mutation.usesAMQP ? state.amqpAddressLines : []) + [.empty]

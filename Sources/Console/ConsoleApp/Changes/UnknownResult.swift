@@ -16,7 +16,8 @@ struct UnknownResult: Sendable {
     var absentSince: Duration?
 
     init(_ mutation: Mutation, at now: Duration) {
-        (self.mutation, since) = (mutation, now)
+        self.mutation = mutation
+        since = now
         nextCheck = mutation.evidence == nil ? nil : now
     }
 

@@ -24,7 +24,8 @@ enum Chrome {
             let key = canvas.put(tab.key, tab.isOpen ? .focus : .key, column: tab.column, row: row)
             canvas.put(tab.title, tab.isOpen ? .focus : .dim, column: tab.column + key, row: row)
         }
-        let (start, hint) = (tabs.last?.columns.upperBound ?? 0, " \(state.keyName(of: .help)) help")
+        let start = tabs.last?.columns.upperBound ?? 0
+        let hint = " \(state.keyName(of: .help)) help"
         // The colour of a context runs through the rest of the row.
         if let role = state.settings.context?.color?.role {
             canvas.put(

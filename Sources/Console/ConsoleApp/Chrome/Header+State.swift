@@ -44,7 +44,8 @@ extension Header {
     }
 
     private static func left(_ state: ConsoleState, _ brevity: Brevity) -> [Piece] {
-        let (monitor, broker) = (state.monitor, state.monitor.capabilities)
+        let monitor = state.monitor
+        let broker = state.monitor.capabilities
         let context = state.settings.context.flatMap { $0.isConfigured ? $0 : nil }
         let address =
             brevity.contains(.details) ? String(monitor.endpoint.split(separator: "://").last ?? "") : monitor.endpoint
@@ -87,7 +88,9 @@ extension Header {
 
     /// The nodes in trouble, and the other problems as counts. Green only if everything was checked, and lately.
     private static func problems(_ state: ConsoleState, _ brevity: Brevity) -> [Piece] {
-        let (monitor, verdict, isShort) = (state.monitor, state.verdict, brevity.contains(.words))
+        let monitor = state.monitor
+        let verdict = state.verdict
+        let isShort = brevity.contains(.words)
         let ofNodes = verdict.alarms.flatMap(\.problems).filter { $0.subject.type == .node }
         guard monitor.status == .live || monitor.status == .stale || monitor.cluster.isAsked && !ofNodes.isEmpty else {
             return []

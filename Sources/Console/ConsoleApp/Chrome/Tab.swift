@@ -21,7 +21,8 @@ struct Tab {
     ///
     /// Titles are never shortened. The least needed tabs are left out, but never the open one or the last one.
     static func all(_ state: ConsoleState, width: Int) -> [Tab] {
-        let (open, hidden) = (state.panel, state.hiddenPanels)
+        let open = state.panel
+        let hidden = state.hiddenPanels
         var tabs = PanelID.allCases.filter { $0.key != nil && !hidden.contains($0) }.map {
             Tab(.show($0), $0.type.title.tab, isOpen: $0 == open, state)
         }

@@ -12,7 +12,8 @@ struct ColumnMenu: ConsoleDialog {
     init(_ state: ConsoleState) {
         let all = (state.panel.listing?.columns ?? []).enumerated().filter { !$1.leads }.map(\.offset)
         let chosen = state.chosenColumns(of: state.panel) ?? all
-        (order, shown) = (chosen + all.filter { !chosen.contains($0) }, Set(chosen))
+        order = chosen + all.filter { !chosen.contains($0) }
+        shown = Set(chosen)
     }
 
     func handle(_ key: Key, _ state: inout ConsoleState) -> [Effect] {
@@ -52,7 +53,8 @@ struct ColumnMenu: ConsoleDialog {
         guard let columns = state.panel.listing?.columns else { return }
         let visible = Set(state.tableLayout.places.map(\.index))
         let lines = order.enumerated().map { place, index -> DialogLine in
-            let (title, isShown) = (columns[index].wholeTitle, shown.contains(index))
+            let title = columns[index].wholeTitle
+            let isShown = shown.contains(index)
             let text = isShown && !visible.contains(index) ? TextWidth.padRight(title, 16) + " no room" : title
             return .choice(
                 DialogLine.check(isShown), text, isFocused: place == cursor, isGrey: !visible.contains(index))

@@ -28,7 +28,8 @@ struct LeaveQuestion: ConsoleDialog {
     }
 
     func draw(_ state: ConsoleState, _ canvas: inout Canvas) {
-        let (loss, verb) = (state.lossOnQuit, way == .quit ? "Quit" : "Suspend")
+        let loss = state.lossOnQuit
+        let verb = way == .quit ? "Quit" : "Suspend"
         let text = DialogLine.wrap(
             loss ?? "This also stops the embedded broker.", loss == nil ? .text : .warning, canvas.dialogWidth, limit: 4
         )

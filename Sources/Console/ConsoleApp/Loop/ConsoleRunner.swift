@@ -142,7 +142,8 @@ struct Session {
             let task = perform(mutation, shownAs: state.monitor.endpoint)
             if let job = mutation.job { jobs[job] = task }
         case .verify(let mutation):
-            let (endpoint, mailbox) = (client.endpoint, mailbox)
+            let endpoint = client.endpoint
+            let mailbox = mailbox
             Task { mailbox.post(.verified(mutation, isDone: await mutation.isDone(at: endpoint))) }
         case .stop(let job): jobs[job]?.cancel()
         case .request(let request): request.base.send(services)
@@ -169,14 +170,17 @@ struct Session {
     }
 
     private func reread(_ mutation: Mutation, _ ticket: Ticket) {
-        let (endpoint, mailbox) = (client.endpoint, mailbox)
+        let endpoint = client.endpoint
+        let mailbox = mailbox
         Task { mailbox.post(.reread(ticket, await mutation.readAnew(endpoint))) }
     }
 
     /// Logs the change, makes it, and logs its result. A change that cannot be logged is not made. Nor is one if the
     /// endpoint in use is no longer the one shown.
     private func perform(_ mutation: Mutation, shownAs address: String) -> Task<Void, Never>? {
-        let (context, mailbox, log) = (services, mailbox, actionLog)
+        let context = services
+        let mailbox = mailbox
+        let log = actionLog
         let endpoint = context.endpoint
         guard endpoint.address == address else {
             let reason = "the console has switched to another endpoint"
@@ -212,7 +216,8 @@ struct Session {
         if let probe = state.end() {
             // Stopping the probe deletes its queues.
             pendingChanges += 1
-            let (client, mailbox) = (client, mailbox)
+            let client = client
+            let mailbox = mailbox
             Task {
                 await client.probe(nil, named: nil)
                 mailbox.post(.performed(.stopProbe(probe), .success(.accepted)))

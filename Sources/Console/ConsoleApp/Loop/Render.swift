@@ -35,7 +35,8 @@ extension ConsoleState {
         var seen = self
         seen.panelSize = area.size
         if panel != self.panel {
-            (seen.panel, seen.dialog) = (panel, nil)
+            seen.panel = panel
+            seen.dialog = nil
             seen.updateList(of: panel)
         }
         canvas.draw(in: area) { panel.type.draw(seen, &$0) }

@@ -25,7 +25,9 @@ struct ScreenFollower: Sendable {
             shown.chart = state.monitor.capabilities?.keepsHistory == true ? state.openChart : nil
         }
         if shown != focus { commands.append(.focus(shown)) }
-        (dialogResources, detail, focus) = (wanted, opened, shown)
+        dialogResources = wanted
+        detail = opened
+        focus = shown
         return commands
     }
 

@@ -52,7 +52,8 @@ struct TerminalSession {
 
     /// Copies a text to the clipboard, and posts what became of the text.
     private func copy(_ text: String) {
-        let (mailbox, environment) = (mailbox, ProcessInfo.processInfo.environment)
+        let mailbox = mailbox
+        let environment = ProcessInfo.processInfo.environment
         // By default tmux drops a program's request to the terminal, so tmux itself is asked.
         if environment["TMUX"]?.isEmpty == false {
             Task { mailbox.post(await Self.copyThroughTmux(text)) }

@@ -33,7 +33,8 @@ extension ConsoleState {
     private var wantedQueues: QueuePageRequest {
         var request = pageRequest
         if panel.listing?.arranger.sendsFilter != true, !request.nameFilter.isEmpty {
-            (request.nameFilter, request.page) = ("", 1)
+            request.nameFilter = ""
+            request.page = 1
         }
         return request
     }

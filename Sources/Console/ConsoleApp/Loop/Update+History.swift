@@ -7,7 +7,8 @@ extension ConsoleState {
     package var viewedAt: Duration { playback?.position ?? past.shownTime ?? now }
 
     package func timeAxis(_ span: ChartSpan, about subject: String?) -> TimeAxis {
-        let (end, clock) = (monitor.wallClock + viewedAt / .seconds(1), clock)
+        let end = monitor.wallClock + viewedAt / .seconds(1)
+        let clock = clock
         // A problem that was there before the console did not begin when it was first seen.
         let older = Set(verdict.alarms.flatMap(\.problems).filter { !$0.isBeginKnown }.map(\.title))
         let events = eventHistory.events.filter {
@@ -28,7 +29,8 @@ extension ConsoleState {
 
     /// Stores a new state of the monitor. If an earlier state is on the screen, it stays there.
     mutating func receive(_ state: MonitorState) {
-        let (endpoint, before) = (liveMonitor.endpoint, monitor)
+        let endpoint = liveMonitor.endpoint
+        let before = monitor
         past.record(state)
         if past.shownTime == nil {
             monitor = state

@@ -54,7 +54,8 @@ extension ConsoleState {
             let effects = show(panel, by: .intoObject)
             return effects + (ref.map { list.select($0) ? [] : open($0) } ?? [])
         case .reveal(let ref):
-            (self[ref.panel].opened, self[ref.panel].filter) = (nil, "")
+            self[ref.panel].opened = nil
+            self[ref.panel].filter = ""
             defer { list.select(ref) }
             return show(ref.panel)
         case .travel(let time, let panel): return travel(to: time, orLater: true) ? show(panel) : []

@@ -9,7 +9,10 @@ extension ConsoleState {
         return columns.indices.filter { columns[$0].isName && !chosen.contains($0) } + chosen
     }
 
-    mutating func choose(_ theme: Theme) { (self.theme, preferences.theme) = (theme, theme.name) }
+    mutating func choose(_ theme: Theme) {
+        self.theme = theme
+        preferences.theme = theme.name
+    }
 
     /// Starts with the choices of an earlier console. A theme that the command line or the context names comes first.
     mutating func restore(_ saved: Preferences) -> [Effect] {

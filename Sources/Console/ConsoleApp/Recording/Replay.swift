@@ -10,19 +10,26 @@ struct Playback: Sendable {
     var isPlaying = true
 
     /// Plays at the next speed; after the fastest comes the slowest.
-    mutating func speedUp() { (speed, isPlaying) = (Self.speeds.first { $0 > speed } ?? 1, true) }
+    mutating func speedUp() {
+        speed = Self.speeds.first { $0 > speed } ?? 1
+        isPlaying = true
+    }
 }
 
 extension ConsoleState {
     /// A read-only console at the beginning of a recording.
     init(replaying recording: Recording, settings: ConsoleSettings, size: Size) {
         var settings = settings
-        (settings.isReadOnly, settings.label, settings.notify) = (true, "replay", nil)
+        settings.isReadOnly = true
+        settings.label = "replay"
+        settings.notify = nil
         var past = recording.past
         let first = past.show(0, from: nil)
         settings.queues = first.wantedQueues
         self.init(settings: settings, monitor: first, size: size)
-        (self.past, now, playback) = (past, .zero, Playback(position: first.time))
+        self.past = past
+        now = .zero
+        playback = Playback(position: first.time)
         eventHistory.restore(recording.events)
         updateRows()
         status = .note(

@@ -12,7 +12,8 @@ package struct Footer {
     /// Keeps all of `right`, and the first of `left`, of which it reads no more than it needs.
     package init(left: some Sequence<KeyHint>, right: [KeyHint] = [], width: Int) {
         var room = width - 2 - right.reduce(0) { $0 + Self.width($1) }
-        (self.right, self.width) = (right, width)
+        self.right = right
+        self.width = width
         self.left = left.prefix { hint in
             room -= Self.width(hint)
             return room >= 0

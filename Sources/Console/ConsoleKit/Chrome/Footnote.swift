@@ -9,7 +9,10 @@ package struct Footnote {
 
     /// `sign` stands before the first line, and `hint` at the end of the last.
     package init(_ text: String, _ role: ThemeRole, sign: (String, ThemeRole)? = nil, hint: String? = nil) {
-        (self.text, self.role, self.sign, self.hint) = (text, role, sign, hint)
+        self.text = text
+        self.role = role
+        self.sign = sign
+        self.hint = hint
     }
 
     private var indent: Int { sign == nil ? 1 : 3 }
@@ -29,7 +32,8 @@ package struct Footnote {
     @discardableResult
     package func draw(row: Int, _ canvas: inout Canvas) -> Int {
         let lines = lines(on: canvas.size)
-        let (columns, top) = (canvas.size.columns, row + 1 - max(1, lines.count))
+        let columns = canvas.size.columns
+        let top = row + 1 - max(1, lines.count)
         canvas.fill(Rect(column: 0, row: top, columns: columns, rows: row + 1 - top), .text)
         if let sign { canvas.put(sign.0, sign.1, column: 1, row: top) }
         for (row, line) in zip(top..., lines) { canvas.put(line, role, column: indent, row: row) }

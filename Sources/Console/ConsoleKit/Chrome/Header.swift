@@ -8,7 +8,9 @@ package struct Header {
         fileprivate let isBadge: Bool
 
         package init(text: String, role: ThemeRole, isBadge: Bool = false) {
-            (self.text, self.role, self.isBadge) = (text, role, isBadge)
+            self.text = text
+            self.role = role
+            self.isBadge = isBadge
         }
 
         /// Returns the columns that it takes.
@@ -24,7 +26,10 @@ package struct Header {
     private let left: [Piece]
     private let right: [Piece]
 
-    package init(left: [Piece], right: [Piece]) { (self.left, self.right) = (left, right) }
+    package init(left: [Piece], right: [Piece]) {
+        self.left = left
+        self.right = right
+    }
 
     /// The columns in which nothing is cut or left out.
     package var width: Int { (left + right).reduce(0) { $0 + TextWidth.of($1.text) + gap } }

@@ -16,7 +16,10 @@ package struct StatusMessage: Hashable, Sendable {
     package var outcome: Outcome
     package var text: String
 
-    package init(outcome: Outcome, text: String) { (self.outcome, self.text) = (outcome, text) }
+    package init(outcome: Outcome, text: String) {
+        self.outcome = outcome
+        self.text = text
+    }
 
     package static func note(_ text: String) -> StatusMessage { StatusMessage(outcome: .note, text: text) }
 

@@ -138,7 +138,10 @@ package struct DialogBadge {
     package let name: String
     package let role: ThemeRole?
 
-    package init(_ name: String, role: ThemeRole?) { (self.name, self.role) = (name, role) }
+    package init(_ name: String, role: ThemeRole?) {
+        self.name = name
+        self.role = role
+    }
 }
 
 extension Canvas {
@@ -159,7 +162,8 @@ extension Canvas {
             rows: height)
         putBox(title, in: area, badge: badge)
         var shown = DialogLine.fit(lines, rows: height - 2)
-        let (texts, places) = (lines.filter(\.isText), shown.indices.filter { shown[$0].isText })
+        let texts = lines.filter(\.isText)
+        let places = shown.indices.filter { shown[$0].isText }
         if texts.count > places.count {
             let hidden = texts.count - places.count
             var text = " \(hidden) more \(hidden == 1 ? "line" : "lines") "

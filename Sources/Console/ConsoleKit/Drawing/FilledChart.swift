@@ -31,10 +31,12 @@ package struct FilledChart {
     /// Fills an area with the last values that fit.
     package func draw(in area: Rect, on background: ThemeRole? = nil, _ canvas: inout Canvas) {
         guard area.rows > 0, area.columns > 0 else { return }
-        let (filled, base) = (canvas.style(role, on: background), canvas.style(.border, on: background))
+        let filled = canvas.style(role, on: background)
+        let base = canvas.style(.border, on: background)
         canvas.draw { frame in
             for (place, value) in values.reversed().prefix(area.columns).enumerated() {
-                let (column, height) = (area.endColumn - 1 - place, height(of: value, steps: area.rows * 8))
+                let column = area.endColumn - 1 - place
+                let height = height(of: value, steps: area.rows * 8)
                 for level in 0..<area.rows {
                     let sign = Self.levels[min(max((height ?? 0) - level * 8, 0), 8)]
                     frame.put(sign: sign, column: column, row: area.endRow - 1 - level, style: filled)

@@ -10,7 +10,10 @@ package struct Plot {
         let values: (_ count: Int) -> [Double?]
 
         package init(_ name: String, _ latest: Double?, _ role: ThemeRole, values: @escaping (Int) -> [Double?]) {
-            (self.name, self.latest, self.role, self.values) = (name, latest, role, values)
+            self.name = name
+            self.latest = latest
+            self.role = role
+            self.values = values
         }
     }
 
@@ -23,7 +26,9 @@ package struct Plot {
     private let remarks: [Phrase]
 
     package init(_ lines: [Line], _ unit: ChartUnit, remarks: [Phrase] = []) {
-        (self.lines, self.unit, self.remarks) = (lines, unit, remarks)
+        self.lines = lines
+        self.unit = unit
+        self.remarks = remarks
     }
 
     /// Whether no line has changed, so that the newest values say everything.
@@ -99,7 +104,9 @@ package struct TimeAxis {
     private let label: (_ age: Duration) -> String
 
     package init(span: ChartSpan, marks: [Mark], label: @escaping (_ age: Duration) -> String) {
-        (self.span, self.marks, self.label) = (span, marks, label)
+        self.span = span
+        self.marks = marks
+        self.label = label
     }
 
     fileprivate func draw(in area: Rect, _ canvas: inout Canvas) {

@@ -11,7 +11,8 @@ extension Rect {
 
     /// One of `count` parts side by side, which together fill the area.
     package func share(_ place: Int, of count: Int) -> Rect {
-        let (start, end) = (columns * place / count, columns * (place + 1) / count)
+        let start = columns * place / count
+        let end = columns * (place + 1) / count
         return Rect(column: column + start, row: row, columns: end - start, rows: rows)
     }
 }

@@ -38,9 +38,13 @@ package enum ChartSpan: String, CaseIterable, Sendable {
         var next = samples.firstIndex { $0.time > start } ?? samples.count
         return (1...count).map { part in
             let limit = min(start + step * Double(part), end)
-            var (sum, known) = (0.0, 0.0)
+            var sum = 0.0
+            var known = 0.0
             while next < samples.count, samples[next].time <= limit || part == count {
-                if let value = samples[next].value { (sum, known) = (sum + value, known + 1) }
+                if let value = samples[next].value {
+                    sum = sum + value
+                    known = known + 1
+                }
                 next += 1
             }
             if known > 0 { return sum / known }

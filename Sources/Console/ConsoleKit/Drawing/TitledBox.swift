@@ -43,7 +43,10 @@ package struct TitledBox {
     package func drawBorder(in area: Rect, _ canvas: inout Canvas) {
         guard area.columns >= 2, area.rows >= 2 else { return }
         let line: ThemeRole = isFocused ? .focusBorder : .border
-        let (left, top, right, bottom) = (area.column, area.row, area.endColumn - 1, area.endRow - 1)
+        let left = area.column
+        let top = area.row
+        let right = area.endColumn - 1
+        let bottom = area.endRow - 1
         let edge = String(repeating: "─", count: area.columns - 2)
         canvas.put("╭" + edge + "╮", line, column: left, row: top)
         canvas.put("╰" + edge + "╯", line, column: left, row: bottom)

@@ -7,7 +7,10 @@ package struct ServerNameFilter: Hashable, Sendable {
     /// Whether it is an expression.
     package let isRegex: Bool
 
-    package init(text: String = "", isRegex: Bool = false) { (self.text, self.isRegex) = (text, isRegex) }
+    package init(text: String = "", isRegex: Bool = false) {
+        self.text = text
+        self.isRegex = isRegex
+    }
 }
 
 extension Filter {

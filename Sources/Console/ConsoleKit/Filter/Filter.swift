@@ -24,7 +24,12 @@ package struct Filter<Item>: Sendable {
     private typealias Test = @Sendable (Item, inout Pattern.Budget) throws -> Bool
 
     /// The filter that lets everything pass.
-    package init() { (text, terms, compared, test) = ("", [], [], { @Sendable _, _ in true }) }
+    package init() {
+        text = ""
+        terms = []
+        compared = []
+        test = { @Sendable _, _ in true }
+    }
 
     /// Parses a filter for a list with these columns, shown or not. Without `searchesColumns`, a text is looked for
     /// only in the ``Column/searched`` ones.
@@ -127,7 +132,8 @@ package struct Filter<Item>: Sendable {
 extension String {
     fileprivate func contains(ignoringCase needle: String) -> Bool {
         func lower(_ byte: UInt8) -> UInt8 { (65...90).contains(byte) ? byte + 32 : byte }
-        var (text, needle) = (self, needle)
+        var text = self
+        var needle = needle
         // Nearly all names are ASCII, and comparing letters takes a tenth of a second for 100,000 of them.
         let byBytes = text.withUTF8 { text in
             needle.withUTF8 { needle -> Bool? in

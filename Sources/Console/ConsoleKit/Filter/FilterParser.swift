@@ -49,7 +49,8 @@ struct FilterParser {
                 start = start ?? column
             } else if quote == nil, character.isWhitespace {
                 if let start { words.append((word[...], start)) }
-                (word, start) = ([], nil)
+                word = []
+                start = nil
             } else {
                 word.append(Letter(character: character, isQuoted: quote != nil, column: column))
                 start = start ?? column

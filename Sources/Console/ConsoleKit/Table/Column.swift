@@ -212,7 +212,10 @@ extension Column {
 
     /// Trends in place of the cells. `values` gives so many values, the oldest first.
     package func trends(_ values: @escaping @Sendable (Item, _ count: Int) -> [Double?]) -> Self {
-        with { ($0.layout.isChart, $0.series) = (true, values) }
+        with {
+            $0.layout.isChart = true
+            $0.series = values
+        }
     }
 
     /// Words that replace the letters of the cells if the table has room for those of all rows.

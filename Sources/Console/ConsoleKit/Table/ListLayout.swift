@@ -21,6 +21,7 @@ package struct ListLayout: Hashable, Sendable {
         let kept = size.rows >= Self.previewHeight ? 14 : size.rows >= 12 ? 4 : size.rows >= 9 ? 3 : 0
         // Two borders and the heads take three rows.
         let height = count == 0 || kept == 0 ? size.rows : min(size.rows - kept, min(count, size.rows) + 3)
-        (box, preview) = (Rect(size).top(height), height < size.rows ? Rect(size).below(height) : nil)
+        box = Rect(size).top(height)
+        preview = height < size.rows ? Rect(size).below(height) : nil
     }
 }

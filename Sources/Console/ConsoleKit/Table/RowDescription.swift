@@ -8,7 +8,9 @@ package struct RowDescription: Hashable {
     package var role: ThemeRole
 
     package init(text: String, more: String? = nil, role: ThemeRole) {
-        (self.text, self.more, self.role) = (text, more, role)
+        self.text = text
+        self.more = more
+        self.role = role
     }
 
     /// Draws as much of the text as an area holds.

@@ -36,7 +36,8 @@ extension Table {
         let indented = shareSpareRoom(&widths, width: width)
         var pen = 1
         let places = places(widths, width: width).map { place in
-            let (index, indent) = (order[place], indented.contains(place) ? 1 : 0)
+            let index = order[place]
+            let indent = indented.contains(place) ? 1 : 0
             let isWhole = wholeTitleWidth(index) <= widths[place] - indent
             defer { pen += widths[place] + 1 }
             return TableLayout.Place(
@@ -56,7 +57,8 @@ extension Table {
     /// The places in `order` of the columns that are shown. Of those that have no room, the highest priority number is
     /// dropped first, and among equal ones the rightmost.
     private func places(_ widths: [Int], width: Int) -> [Int] {
-        let (order, dropsFromRight) = (order, showsAllColumns || chosen != nil)
+        let order = order
+        let dropsFromRight = showsAllColumns || chosen != nil
         let scrolledOut = order.indices.filter { !columns[order[$0]].isName }.prefix(firstColumn)
         var shown = order.indices.filter {
             !scrolledOut.contains($0)
@@ -79,7 +81,8 @@ extension Table {
     }
 
     private func widthsWithWords(width: Int) -> [Int] {
-        let (order, narrow) = (order, min(width, Self.standardWidth))
+        let order = order
+        let narrow = min(width, Self.standardWidth)
         let isWide = width > Self.standardWidth
         let least = order.map { columns[$0].layout.width(in: narrow) }
         var essential = places(least, width: narrow)
@@ -97,7 +100,8 @@ extension Table {
             essential = places(widths, width: width).filter(essential.contains)
         }
         let wanted = order.indices.map { place -> Int in
-            let (column, own) = (columns[order[place]], widths[place])
+            let column = columns[order[place]]
+            let own = widths[place]
             if column.isName { return own }
             if column.layout.leads { return max(own, min(longest(order[place]), width / 12)) }
             // A wide table keeps room for the mark of the sort order.
@@ -124,10 +128,12 @@ extension Table {
 
     /// Gives the blanks that no cell of a text column needs to the heads that are still short, the smallest lack first.
     private func makeRoomForWholeTitles(_ widths: inout [Int], width: Int) {
-        let (order, shown) = (order, places(widths, width: width))
+        let order = order
+        let shown = places(widths, width: width)
         var spare = max(0, spare(widths, shown, width: width))
         var blanks = order.indices.map { place -> Int in
-            let (index, column) = (order[place], columns[order[place]])
+            let index = order[place]
+            let column = columns[order[place]]
             guard shown.contains(place), column.holdsText, widths[place] > Self.stateWidth else { return 0 }
             return max(0, widths[place] - max(longest(index), column.wholeTitle.count + 1))
         }
@@ -143,7 +149,8 @@ extension Table {
 
     /// Returns the columns that got a blank at their left: a text that follows a figure would read as one with it.
     private func shareSpareRoom(_ widths: inout [Int], width: Int) -> [Int] {
-        let (order, shown) = (order, places(widths, width: width))
+        let order = order
+        let shown = places(widths, width: width)
         var spare = max(0, spare(widths, shown, width: width))
         /// The smallest lack first, so that one very long text does not take everything.
         func widen(_ wanted: (Column<Item>, _ longest: Int, _ own: Int) -> Int) {

@@ -21,7 +21,8 @@ package struct Table<Item> {
     var omitted: Set<Int> = []
 
     package init(_ columns: [Column<Item>], longestCells: [Int]) {
-        (self.columns, self.longestCells) = (columns, longestCells)
+        self.columns = columns
+        self.longestCells = longestCells
     }
 
     /// The indices of the columns, from the left.
@@ -79,7 +80,8 @@ package struct Table<Item> {
             canvas.put(row == selected ? ">" : "*", .text, column: area.column, row: area.row + 1 + row)
         }
         for place in places {
-            let (column, width) = (columns[place.index], place.width)
+            let column = columns[place.index]
+            let width = place.width
             func put(_ text: String, _ role: ThemeRole, row: Int) {
                 let cut = TextWidth.cutMiddle(text, width)
                 let indent = column.alignsRight ? width - TextWidth.of(cut) : 0
@@ -102,7 +104,8 @@ package struct Table<Item> {
 
     /// Gives a row the look of the selection. A cell with a colour of its own, such as a problem, keeps that colour.
     private func highlight(_ row: Rect, _ canvas: inout Canvas) {
-        let (text, selection) = (canvas.style(.text), canvas.style(.selection))
+        let text = canvas.style(.text)
+        let selection = canvas.style(.selection)
         canvas.draw { frame in
             frame.restyle(row) { style in
                 if style.foreground == text.foreground, selection.foreground != .default {

@@ -8,7 +8,9 @@ package struct TableExport: Hashable, Sendable {
     package var rows: [[String]]
 
     package init(name: String, heads: [String], rows: [[String]]) {
-        (self.name, self.heads, self.rows) = (name, heads, rows)
+        self.name = name
+        self.heads = heads
+        self.rows = rows
     }
 
     /// The values of items in columns. The heads are their titles in lower case.

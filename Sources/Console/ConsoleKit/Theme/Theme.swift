@@ -16,8 +16,10 @@ package struct Theme: Hashable, Sendable {
         package var isReversed = false
 
         package init(foreground: ThemeColor, background: ThemeColor, isBold: Bool, isUnderlined: Bool) {
-            (self.foreground, self.background) = (foreground, background)
-            (self.isBold, self.isUnderlined) = (isBold, isUnderlined)
+            self.foreground = foreground
+            self.background = background
+            self.isBold = isBold
+            self.isUnderlined = isUnderlined
         }
     }
 

@@ -37,7 +37,8 @@ package struct ThemeColor: Hashable, Sendable {
     /// Contrast against another colour, 1 to 21: WCAG 2.2, "contrast ratio"
     /// (https://www.w3.org/TR/WCAG22/#dfn-contrast-ratio).
     package func contrast(to other: ThemeColor) -> Double {
-        let (darker, lighter) = (min(luminance, other.luminance), max(luminance, other.luminance))
+        let darker = min(luminance, other.luminance)
+        let lighter = max(luminance, other.luminance)
         return (lighter + 0.05) / (darker + 0.05)
     }
 

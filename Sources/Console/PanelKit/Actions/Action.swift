@@ -39,9 +39,18 @@ package final class Action: Sendable {
         standIn: @escaping @Sendable (any PanelContext) -> Action? = { _ in nil },
         step: Step? = nil, run: (@Sendable (any PanelContext) -> [PanelEffect])? = nil
     ) {
-        (self.name, self.defaultKeys, self.label, self.description) = (name, defaultKeys, label, description)
-        (self.scope, self.group, self.isDangerous, self.needsSelection) = (scope, group, isDangerous, needsSelection)
-        (self.needs, self.footerRank, self.naming, self.step) = (needs, footerRank, naming, step)
+        self.name = name
+        self.defaultKeys = defaultKeys
+        self.label = label
+        self.description = description
+        self.scope = scope
+        self.group = group
+        self.isDangerous = isDangerous
+        self.needsSelection = needsSelection
+        self.needs = needs
+        self.footerRank = footerRank
+        self.naming = naming
+        self.step = step
         self.standIn = standIn
         self.run = run
     }

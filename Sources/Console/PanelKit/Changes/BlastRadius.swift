@@ -31,12 +31,14 @@ package struct BlastRadius: Sendable {
         effects: SideEffects = SideEffects.empty, warnings: [String] = [], readAt: Duration = .zero,
         statisticsInterval: Duration = .zero, describe: @escaping @Sendable (_ age: String) -> [String]
     ) {
-        (self.lostMessages, self.needsTypedName, self.allowsOptions, self.undo) = (
-            lostMessages, needsTypedName, allowsOptions, undo
-        )
-        (self.effects, self.warnings, self.readAt, self.statisticsInterval) = (
-            effects, warnings, readAt, statisticsInterval
-        )
+        self.lostMessages = lostMessages
+        self.needsTypedName = needsTypedName
+        self.allowsOptions = allowsOptions
+        self.undo = undo
+        self.effects = effects
+        self.warnings = warnings
+        self.readAt = readAt
+        self.statisticsInterval = statisticsInterval
         self.describe = describe
     }
 

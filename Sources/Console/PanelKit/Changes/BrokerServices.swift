@@ -27,10 +27,14 @@ package struct BrokerServices: Sendable {
         drills: (here: (any DrillRunning)?, apart: (any DrillRunning)?) = (nil, nil), workers: Workers = Workers(),
         post: @escaping @Sendable ([PanelEffect]) -> Void = { _ in }
     ) {
-        (self.endpoint, self.monitor, self.probe, self.mover) = (endpoint, monitor, probe, mover)
-        (self.otherBrokers, self.watchContext, self.drills, self.workers) = (
-            otherBrokers, watchContext, drills, workers
-        )
+        self.endpoint = endpoint
+        self.monitor = monitor
+        self.probe = probe
+        self.mover = mover
+        self.otherBrokers = otherBrokers
+        self.watchContext = watchContext
+        self.drills = drills
+        self.workers = workers
         self.post = post
     }
 

@@ -47,8 +47,13 @@ package struct BulkDialog: Sendable {
         undo: Undo? = nil,
         listedAt: Duration? = nil, at now: Duration
     ) {
-        (self.title, self.button, self.variant, self.alternative) = (title, button, variant, alternative)
-        (self.undo, self.listedAt, openedAt) = (undo, listedAt, now)
+        self.title = title
+        self.button = button
+        self.variant = variant
+        self.alternative = alternative
+        self.undo = undo
+        self.listedAt = listedAt
+        openedAt = now
         lookup = variant.firstLookup
     }
 
@@ -104,7 +109,9 @@ package struct BulkDialog: Sendable {
         case (" ", .option), (.enter, .option):
             guard let other = alternative else { break }
             (variant, alternative, keepsCopies) = (other, variant, !keepsCopies)
-            (ticket, lookup, field) = (nil, other.firstLookup, TextField())
+            ticket = nil
+            lookup = other.firstLookup
+            field = TextField()
         case (.enter, _): return canConfirm ? .confirmed : .stays
         case ("y", _) where takesYes: return now - openedAt >= .confirmDelay && canConfirm ? .confirmed : .stays
         case ("n", _) where takesYes: return .cancelled

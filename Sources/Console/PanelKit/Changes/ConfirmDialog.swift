@@ -127,7 +127,9 @@ package struct ConfirmDialog: Sendable {
             if before == nil, typingReason != nil, focus == .confirm { focus = .name }
             if typingReason == nil, focus == .name { focus = .cancel }
         case .failure(let error):
-            (lookup, focus, isSwitched) = (.failed(error), .cancel, false)
+            lookup = .failed(error)
+            focus = .cancel
+            isSwitched = false
         }
     }
 
@@ -172,8 +174,12 @@ package struct ConfirmDialog: Sendable {
             let option = options[index]
             mutation = option.toggled()
             if option.isCondition { break }
-            (lookup, typingReason, typedName, focus) = (.pending, nil, TextField(), .option(0))
-            (isSwitched, isReadingAgain) = (true, false)
+            lookup = .pending
+            typingReason = nil
+            typedName = TextField()
+            focus = .option(0)
+            isSwitched = true
+            isReadingAgain = false
         default: break
         }
         return .stays

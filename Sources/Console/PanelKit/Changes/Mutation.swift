@@ -65,14 +65,26 @@ package struct Mutation: Sendable {
             _, _ in []
         }, creates: ObjectRef? = nil, removes: ObjectRef? = nil, undo: Undo? = nil
     ) {
-        (self.words, self.target, self.kind, self.logged) = (words, target, kind, logged)
+        self.words = words
+        self.target = target
+        self.kind = kind
+        self.logged = logged
         self.changes = changes
         self.request = request
         self.readBlastRadius = readBlastRadius
         self.hasPreview = hasPreview
-        (self.options, self.resources, self.refusal, self.willStart) = (options, resources, refusal, willStart)
-        (self.perform, self.evidence, self.onlyReads, self.usesAMQP) = (perform, evidence, onlyReads, usesAMQP)
-        (self.job, self.didEnd, self.creates, self.removes) = (job, didEnd, creates, removes)
+        self.options = options
+        self.resources = resources
+        self.refusal = refusal
+        self.willStart = willStart
+        self.perform = perform
+        self.evidence = evidence
+        self.onlyReads = onlyReads
+        self.usesAMQP = usesAMQP
+        self.job = job
+        self.didEnd = didEnd
+        self.creates = creates
+        self.removes = removes
         self.undo = undo
     }
 
@@ -103,7 +115,10 @@ package struct Mutation: Sendable {
         package var button: String?
 
         package init(verb: String, inProgress: String, noun: String, title: String, button: String? = nil) {
-            (self.verb, self.inProgress, self.noun, self.title) = (verb, inProgress, noun, title)
+            self.verb = verb
+            self.inProgress = inProgress
+            self.noun = noun
+            self.title = title
             self.button = button
         }
     }
@@ -119,7 +134,10 @@ package struct Mutation: Sendable {
         package let toggled: @Sendable () -> Mutation
 
         package init(label: String, isOn: Bool, isCondition: Bool = true, toggled: @escaping @Sendable () -> Mutation) {
-            (self.label, self.isOn, self.isCondition, self.toggled) = (label, isOn, isCondition, toggled)
+            self.label = label
+            self.isOn = isOn
+            self.isCondition = isCondition
+            self.toggled = toggled
         }
     }
 
@@ -182,8 +200,13 @@ package struct Undo: Sendable {
         target: ObjectID, hint: String, question: String, button: String, sentences: [String], steps: [Mutation],
         refusal: String? = nil
     ) {
-        (self.target, self.hint, self.question, self.button) = (target, hint, question, button)
-        (self.sentences, self.steps, self.refusal) = (sentences, steps, refusal)
+        self.target = target
+        self.hint = hint
+        self.question = question
+        self.button = button
+        self.sentences = sentences
+        self.steps = steps
+        self.refusal = refusal
     }
 
     /// Whether another undo is needless once this one is done. One with a copy of its own has other messages to restore.

@@ -10,7 +10,9 @@ package struct WriteGuard: Hashable, Sendable {
     package var readOnlyContext: String?
 
     package init(isReadOnly: Bool, lock: Lock, readOnlyContext: String? = nil) {
-        (self.isReadOnly, self.lock, self.readOnlyContext) = (isReadOnly, lock, readOnlyContext)
+        self.isReadOnly = isReadOnly
+        self.lock = lock
+        self.readOnlyContext = readOnlyContext
     }
 
     /// Why changes are refused at a time; `nil` if they are allowed.

@@ -14,8 +14,12 @@ package struct ChoiceMenu: PanelDialog {
         title: String, verb: String, key: Key, choices: [(mark: String, text: String)], cursor: Int,
         choose: @escaping @Sendable (_ place: Int, any PanelContext) -> [PanelEffect]
     ) {
-        (self.title, self.verb, self.key, self.choices) = (title, verb, key, choices)
-        (self.cursor, self.choose) = (cursor, choose)
+        self.title = title
+        self.verb = verb
+        self.key = key
+        self.choices = choices
+        self.cursor = cursor
+        self.choose = choose
     }
 
     package var hints: [KeyHint] { [("↑↓", "choose"), ("enter", verb), ("esc", "cancel")] }

@@ -59,7 +59,9 @@ extension Form {
     /// The text up to the first space that is not inside of a JSON value.
     private static func firstValue(of text: Substring) -> Substring {
         guard isJSON(text) else { return text.prefix { $0 != " " } }
-        var (depth, isQuoted, isEscaped) = (0, false, false)
+        var depth = 0
+        var isQuoted = false
+        var isEscaped = false
         return text.prefix { character in
             switch character {
             case _ where isEscaped: isEscaped = false

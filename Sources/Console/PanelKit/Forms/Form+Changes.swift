@@ -88,7 +88,8 @@ extension Form.Names {
     )
         -> Self
     {
-        let (queues, exchanges) = (queues(in: vhost), exchanges(in: vhost))
+        let queues = queues(in: vhost)
+        let exchanges = exchanges(in: vhost)
         return Self(resources: exchanges.resources) { beginning, fields, monitor in
             (isExchange(fields) ? exchanges : queues).candidates(beginning, fields, monitor)
         }

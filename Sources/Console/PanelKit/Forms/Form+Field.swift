@@ -158,7 +158,9 @@ extension Form {
         }
 
         private mutating func edited(_ field: TextField) {
-            (value, isSuggestion, stem) = (.text(field), false, nil)
+            value = .text(field)
+            isSuggestion = false
+            stem = nil
         }
 
         // MARK: Completion
@@ -210,7 +212,8 @@ extension Form {
             note: @escaping @Sendable (String) -> String? = { _ in nil },
             candidates: @escaping @Sendable (String, [Field], MonitorState) -> [String]
         ) {
-            (self.resources, self.areWords) = (resources, areWords)
+            self.resources = resources
+            self.areWords = areWords
             self.note = note
             self.candidates = candidates
         }

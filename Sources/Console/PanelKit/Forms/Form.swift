@@ -39,7 +39,11 @@ package struct Form: Sendable {
         _ title: String, verb: String, warning: String?, fields: [Field], at now: Duration,
         sequel: @escaping @Sendable ([Field]) throws(Problem) -> FormSequel
     ) {
-        (self.title, self.verb, self.warning, self.fields, openedAt) = (title, verb, warning, fields, now)
+        self.title = title
+        self.verb = verb
+        self.warning = warning
+        self.fields = fields
+        openedAt = now
         make = sequel
         follow()
     }
@@ -135,7 +139,8 @@ package struct Form: Sendable {
     /// The same form after a refusal. The focus leaves the button, so that a repeating Enter does not send it again.
     package func refused(_ reason: String?, at now: Duration) -> Self {
         var form = self
-        (form.refusal, form.openedAt) = (reason, now)
+        form.refusal = reason
+        form.openedAt = now
         // The broker's reason often names the argument that it did not accept.
         form.focus =
             fields.lastIndex { field in

@@ -5,7 +5,10 @@ package struct SortKey: Hashable, Sendable {
     /// The column that shows it; nil if none does.
     package let column: Int?
 
-    package init(title: String, column: Int?) { (self.title, self.column) = (title, column) }
+    package init(title: String, column: Int?) {
+        self.title = title
+        self.column = column
+    }
 }
 
 package struct ListOrder: Hashable, Sendable {
@@ -13,7 +16,10 @@ package struct ListOrder: Hashable, Sendable {
     package var key: Int
     package var isDescending: Bool
 
-    package init(key: Int, isDescending: Bool = false) { (self.key, self.isDescending) = (key, isDescending) }
+    package init(key: Int, isDescending: Bool = false) {
+        self.key = key
+        self.isDescending = isDescending
+    }
 }
 
 /// Sorts and filters a list. ``LocalArranger`` does it in the console; ``QueuePager`` asks the broker for pages.

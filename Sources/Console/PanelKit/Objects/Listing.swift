@@ -62,7 +62,8 @@ package final class Listing: Sendable {
         refresh: @escaping @Sendable (inout ObjectRow, any PanelContext) -> Void = { _, _ in },
         rows: @escaping @Sendable ([Item], any PanelContext) -> [Row<Shown>]
     ) {
-        (self.firstOrder, self.drawTable) = (firstOrder, drawTable)
+        self.firstOrder = firstOrder
+        self.drawTable = drawTable
         let hasVhosts = columns.contains { $0.field?.name == "vhost" && !$0.isShown }
         let columns = columns.map(\.erased) + (hasVhosts ? [.vhost] : [])
         self.columns = columns.filter(\.isShown)

@@ -20,7 +20,8 @@ package struct ObjectDetail: Sendable {
         package var opens: ObjectRef?
 
         package init(binding: BindingInfo? = nil, opens: ObjectRef? = nil) {
-            (self.binding, self.opens) = (binding, opens)
+            self.binding = binding
+            self.opens = opens
         }
     }
 

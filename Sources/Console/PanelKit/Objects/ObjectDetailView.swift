@@ -1,7 +1,8 @@
 /// Draws everything that is known of one object, a screen at a time, and its charts below.
 package enum ObjectDetailView {
     package static func draw(_ ref: ObjectRef, _ state: any PanelContext, _ canvas: inout Canvas) {
-        let (whole, detail) = (Rect(canvas.size), state.openDetail)
+        let whole = Rect(canvas.size)
+        let detail = state.openDetail
         var box = TitledBox("\(ref.noun) \(detail?.title ?? ref.name)", isFocused: true)
         guard let detail else {
             let isLoading = state.list.listing?.freshness(state).sampledAt == nil
@@ -27,7 +28,10 @@ package enum ObjectDetailView {
             columns = ObjectDetail.columns(of: top..<detail.lines.count, height: max(1, inside.rows), count: count)
         }
         let hidden = detail.lines.count - (columns.last?.upperBound ?? 0)
-        if hidden > 0 { (box.note, box.noteRole) = ("\(hidden) more", .key) }
+        if hidden > 0 {
+            box.note = "\(hidden) more"
+            box.noteRole = .key
+        }
         box.drawBorder(in: area, &canvas)
         draw(detail, columns, selected: state.isSnapshot ? nil : state.list.detail.line, state, in: inside, &canvas)
         TimeChart.draw(charts, state, in: whole.below(area.rows), &canvas)
@@ -53,7 +57,9 @@ package enum ObjectDetailView {
     package static func draw(
         _ line: ObjectDetail.Line, isOld: Bool, isSelected: Bool = false, in area: Rect, _ canvas: inout Canvas
     ) {
-        let (column, row, width) = (area.column, area.row, area.columns)
+        let column = area.column
+        let row = area.row
+        let width = area.columns
         switch line {
         case .head(let text): canvas.put(TextWidth.cutEnd(text, width), .header, column: column, row: row)
         case .figure(let label, let value, let role):

@@ -49,7 +49,8 @@ package struct ObjectList: Sendable {
     private enum Landing { case stay, first, last }
 
     package init(_ panel: PanelID, type: (any ListPanel.Type)?) {
-        (self.panel, self.type) = (panel, type)
+        self.panel = panel
+        self.type = type
         order = type?.listing.firstOrder ?? ListOrder(key: 0)
     }
 
@@ -122,7 +123,8 @@ package struct ObjectList: Sendable {
     /// Selects the row at an index, or the nearest row.
     package mutating func select(row: Int) {
         guard !rows.isEmpty else { return }
-        (isChosen, awaited) = (true, nil)
+        isChosen = true
+        awaited = nil
         cursor = min(max(0, row), rows.count - 1)
         selection = rows[cursor].ref
         window.release()
@@ -135,7 +137,10 @@ package struct ObjectList: Sendable {
     }
 
     /// Keeps the selected object selected when rows move, because the user is working with it.
-    package mutating func keepSelection() { (isChosen, awaited) = (true, nil) }
+    package mutating func keepSelection() {
+        isChosen = true
+        awaited = nil
+    }
 
     /// Selects the first row of the next page, or the last one of the previous page, once it arrives.
     package mutating func land(afterTurning step: Int) { landing = step > 0 ? .first : .last }

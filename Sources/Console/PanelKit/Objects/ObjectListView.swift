@@ -4,7 +4,8 @@ package enum ObjectListView {
         guard let panel = state.list.type else { return }
         if let ref = state.list.opened { return panel.drawDetail(ref, state, &canvas) }
         let listing = panel.listing
-        let (layout, list) = (state.listLayout, state.list)
+        let layout = state.listLayout
+        let list = state.list
         drawBorder(listing, state, in: layout.box, &canvas)
         (listing.drawTable ?? drawTable)(
             list, state, layout.table, list.top(height: layout.rowCount),
@@ -21,7 +22,8 @@ package enum ObjectListView {
     /// Draws the border with how much is listed and the totals, or with the filter that is being typed.
     private static func drawBorder(_ listing: Listing, _ state: any PanelContext, in box: Rect, _ canvas: inout Canvas)
     {
-        let (list, scope) = (state.list, listing.scope(state))
+        let list = state.list
+        let scope = listing.scope(state)
         let title = scope == nil && state.typedFilter == nil ? list.panel.plural : ""
         TitledBox(title, isFocused: true).drawBorder(in: box, &canvas)
         if let field = state.typedFilter { return drawFilter(field, listing, state, in: box, &canvas) }

@@ -5,7 +5,10 @@ package struct Preview {
         package let size: Size
         package let draw: (Rect, inout Canvas) -> Void
 
-        package init(size: Size, draw: @escaping (Rect, inout Canvas) -> Void) { (self.size, self.draw) = (size, draw) }
+        package init(size: Size, draw: @escaping (Rect, inout Canvas) -> Void) {
+            self.size = size
+            self.draw = draw
+        }
     }
 
     package var detail: ObjectDetail?
@@ -15,7 +18,10 @@ package struct Preview {
     package var showsEnd: Bool
 
     package init(detail: ObjectDetail? = nil, charts: [TimeChart] = [], aside: Aside? = nil, showsEnd: Bool = false) {
-        (self.detail, self.charts, self.aside, self.showsEnd) = (detail, charts, aside, showsEnd)
+        self.detail = detail
+        self.charts = charts
+        self.aside = aside
+        self.showsEnd = showsEnd
     }
 
     /// The rows of a box with a sentence of two lines. A lower area needs no detail and no charts.
@@ -27,10 +33,14 @@ package struct Preview {
         _ ref: ObjectRef, _ name: String, words: RowDescription?, _ state: any PanelContext, in area: Rect,
         _ canvas: inout Canvas
     ) {
-        var (rest, width, minRows) = (area, area.columns, 0)
+        var rest = area
+        var width = area.columns
+        var minRows = 0
         var beside: Aside?
         if let aside, area.columns - aside.size.columns >= Self.minWidth, area.rows >= aside.size.rows {
-            (beside, width, minRows) = (aside, area.columns - aside.size.columns, aside.size.rows)
+            beside = aside
+            width = area.columns - aside.size.columns
+            minRows = aside.size.rows
         } else if let aside, area.rows - aside.size.rows >= Self.sentenceRows {
             rest = area.top(area.rows - aside.size.rows)
             aside.draw(area.below(rest.rows), &canvas)

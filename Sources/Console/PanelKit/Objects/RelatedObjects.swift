@@ -11,13 +11,15 @@ package struct RelatedObjects {
             _ title: String, _ items: [Item], _ columns: [Column<Shown>], empty: String = "None.",
             row: @escaping (Item) -> Shown
         ) {
-            (self.title, count) = (title, items.count)
+            self.title = title
+            count = items.count
             drawRows = { box, isOld, canvas in
                 guard !items.isEmpty else {
                     return RowDescription(text: empty, role: .dim).draw(in: TitledBox.inside(box), &canvas)
                 }
                 let area = Rect(column: box.column + 1, row: box.row + 1, columns: box.columns - 3, rows: box.rows - 2)
-                let (shown, columns) = (items.prefix(area.rows - 1).map(row), columns.filter(\.isShown))
+                let shown = items.prefix(area.rows - 1).map(row)
+                let columns = columns.filter(\.isShown)
                 Table(columns, longestCells: Table.longestCells(of: shown, in: columns))
                     .draw(shown, in: area, isOld: isOld, &canvas)
             }
@@ -41,7 +43,10 @@ package struct RelatedObjects {
     package var lists: [List]
     package var charts: [TimeChart]
 
-    package init(lists: [List] = [], charts: [TimeChart] = []) { (self.lists, self.charts) = (lists, charts) }
+    package init(lists: [List] = [], charts: [TimeChart] = []) {
+        self.lists = lists
+        self.charts = charts
+    }
 
     /// The same, with the charts of the object first.
     package func with(_ own: [TimeChart]) -> Self { Self(lists: lists, charts: own + charts) }

@@ -18,8 +18,12 @@ package struct Row<Item: Sendable>: Sendable {
         _ ref: ObjectRef, _ item: Item, showsVhost: Bool = false, words: String = "", role: ThemeRole = .dim,
         isUrgent: Bool = false
     ) {
-        (self.ref, self.item, self.showsVhost) = (ref, item, showsVhost)
-        (self.words, self.role, self.isUrgent) = (words, role, isUrgent)
+        self.ref = ref
+        self.item = item
+        self.showsVhost = showsVhost
+        self.words = words
+        self.role = role
+        self.isUrgent = isUrgent
     }
 }
 

@@ -11,7 +11,9 @@ package struct TimeChart {
             at time: @escaping (Point) -> Duration, _ value: @escaping (Point) -> Double?,
             _ unit: ChartUnit = .perSecond
         ) {
-            (self.name, self.unit, hasValues) = (name, unit, points.contains { value($0) != nil })
+            self.name = name
+            self.unit = unit
+            hasValues = points.contains { value($0) != nil }
             line = { end, span in
                 Plot.Line(name, points.reversed().prefix(3).lazy.compactMap(value).first, role) {
                     TimeSeries.buckets(points, time: time, value: value, end: end, count: $0, span: span.length)
@@ -30,7 +32,9 @@ package struct TimeChart {
     private let series: [Series]
 
     package init(_ title: String, subject: ChartSubject? = nil, _ series: [Series]) {
-        (self.title, self.subject, self.series) = (title, subject, series)
+        self.title = title
+        self.subject = subject
+        self.series = series
     }
 
     /// Whether any series has a sample.

@@ -98,7 +98,8 @@ package struct Frame: Hashable, Sendable {
 
     /// Copies another frame over this one with its top left corner at a place, and its cursor if it has one.
     package mutating func draw(_ other: Frame, column: Int, row: Int) {
-        let (left, top) = (Rect.near(column), Rect.near(row))
+        let left = Rect.near(column)
+        let top = Rect.near(row)
         if let place = other.cursor {
             cursor = Cursor(column: left + Rect.near(place.column), row: top + Rect.near(place.row))
         }
@@ -113,7 +114,8 @@ package struct Frame: Hashable, Sendable {
                 let cell = other[sourceColumn, sourceRow]
                 guard cell.width > 0 else { continue }
                 let fits = contains(left + sourceColumn + Int(cell.width) - 1, top + sourceRow)
-                let (x, y) = (left + sourceColumn, top + sourceRow)
+                let x = left + sourceColumn
+                let y = top + sourceRow
                 if fits, x >= 0 {
                     set(cell, x, y)
                 } else {

@@ -32,7 +32,8 @@ package struct Rect: Hashable, Sendable {
 
     /// The area without this many columns and rows on each side.
     package func inset(columns: Int = 0, rows: Int = 0) -> Rect {
-        let (x, y) = (Self.near(columns), Self.near(rows))
+        let x = Self.near(columns)
+        let y = Self.near(rows)
         return Rect(
             column: Self.near(column) + x, row: Self.near(row) + y, columns: self.columns - 2 * x,
             rows: self.rows - 2 * y)

@@ -52,7 +52,8 @@ package enum TextWidth {
     package static func wrap(_ text: some StringProtocol, _ width: Int, limit: Int = 1_000) -> [String] {
         guard width > 0 else { return [] }
         var lines: [String] = []
-        var (line, used) = ("", 0)
+        var line = ""
+        var used = 0
         for word in text.split(whereSeparator: \.isWhitespace) {
             let columns = of(word)
             if !line.isEmpty, used + 1 + columns <= width {
@@ -100,7 +101,8 @@ package enum TextWidth {
     }
 
     private static func suffix(_ glyphs: Glyphs, columns: Int) -> Glyphs {
-        var (room, start) = (columns, glyphs.endIndex)
+        var room = columns
+        var start = glyphs.endIndex
         while start > glyphs.startIndex, glyphs[start - 1].width <= room {
             start -= 1
             room -= glyphs[start].width

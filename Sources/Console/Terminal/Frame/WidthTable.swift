@@ -24,7 +24,8 @@ enum WidthTable {
 
     private static func isWide(_ value: UInt32) -> Bool {
         if value < 0x1100 { return false }
-        var (low, high) = (0, wide.count)
+        var low = 0
+        var high = wide.count
         while low < high {
             let middle = (low + high) / 2
             if wide[middle].upperBound < value { low = middle + 1 } else { high = middle }

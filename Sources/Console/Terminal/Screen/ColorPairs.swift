@@ -11,7 +11,14 @@ struct ColorPairs {
     /// Whether there were too few pairs for a style: call ``reset()`` and draw everything again.
     private(set) var areExhausted = false
     /// The background of the screen: without colours it is not shown in reverse video.
-    var plain = Color.default { didSet { if plain != oldValue { (last, looks) = (nil, [:]) } } }
+    var plain = Color.default {
+        didSet {
+            if plain != oldValue {
+                last = nil
+                looks = [:]
+            }
+        }
+    }
     private let depth: ColorDepth
     private let limit: Int32
     private var next: Int32 = 1
@@ -44,12 +51,14 @@ struct ColorPairs {
     mutating func reset() {
         pairs.removeAll(keepingCapacity: true)
         next = 1
-        (last, looks) = (nil, [:])
+        last = nil
+        looks = [:]
         areExhausted = false
     }
 
     private mutating func pair(_ style: Style) -> Int32 {
-        let (foreground, background) = (Self.number(style.foreground), Self.number(style.background))
+        let foreground = Self.number(style.foreground)
+        let background = Self.number(style.background)
         if foreground < 0, background < 0 { return 0 }
         let key = UInt64(UInt32(bitPattern: foreground)) << 32 | UInt64(UInt32(bitPattern: background))
         if let known = pairs[key] { return known }

@@ -21,7 +21,8 @@ enum Palette {
 
     /// The ANSI colour, one of 16, with the same hue. The nearest colour by distance would turn a pale red into a grey.
     static func ansi(_ red: UInt8, _ green: UInt8, _ blue: UInt8) -> UInt8 {
-        let (high, low) = (max(red, green, blue), min(red, green, blue))
+        let high = max(red, green, blue)
+        let low = min(red, green, blue)
         guard high - low >= leastChroma else {
             switch high {
             case ..<64: return 0
@@ -67,9 +68,14 @@ enum Palette {
         for index in range {
             let (r, g, b) = components(index)
             let mean = (Int(red) + Int(r)) / 2
-            let (dr, dg, db) = (Int(red) - Int(r), Int(green) - Int(g), Int(blue) - Int(b))
+            let dr = Int(red) - Int(r)
+            let dg = Int(green) - Int(g)
+            let db = Int(blue) - Int(b)
             let distance = (512 + mean) * dr * dr / 256 + 4 * dg * dg + (767 - mean) * db * db / 256
-            if distance < least { (best, least) = (index, distance) }
+            if distance < least {
+                best = index
+                least = distance
+            }
         }
         return best
     }

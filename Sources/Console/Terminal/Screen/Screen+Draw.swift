@@ -46,9 +46,11 @@ extension Screen {
         let old = shown.row(row)
         guard old.count == new.count else { return 0..<size.columns }
         if old == new { return nil }
-        let (oldStart, newStart) = (old.startIndex, new.startIndex)
+        let oldStart = old.startIndex
+        let newStart = new.startIndex
         let end = min(new.count, size.columns)
-        var (first, last) = (0, end)
+        var first = 0
+        var last = end
         while first < end, old[oldStart + first] == new[newStart + first] { first += 1 }
         while last > first, old[oldStart + last - 1] == new[newStart + last - 1] { last -= 1 }
         while first > 0, first < end, new[newStart + first].width == 0 || old[oldStart + first].width == 0 {

@@ -104,7 +104,9 @@ package final class Screen {
             signals.restore()
             throw .unknownTerm(term)
         }
-        (output, handle, inputPad) = (file, screen, pad)
+        output = file
+        handle = screen
+        inputPad = pad
         // While the mouse is on, GNU screen 4.9 holds an Escape back until the next key, and the two then read as Alt
         // and that key (findings/screen-holds-escape.sh). Escape closes every dialog, so there the mouse stays off.
         let isInScreen = Self.variable("STY")?.isEmpty == false || term.hasPrefix("screen.")
@@ -175,7 +177,8 @@ package final class Screen {
     /// Sends a text to the terminal's clipboard.
     package func copy(_ text: String) -> CopyResult {
         assertOpen()
-        let (term, isInScreen) = (Self.variable("TERM") ?? "", Self.variable("STY")?.isEmpty == false)
+        let term = Self.variable("TERM") ?? ""
+        let isInScreen = Self.variable("STY")?.isEmpty == false
         guard !["linux", "dumb", "vt"].contains(where: term.hasPrefix),
             let bytes = TerminalSequences.copy(text, throughScreen: isInScreen)
         else { return .impossible }
@@ -210,7 +213,8 @@ package final class Screen {
     /// Reads the terminal's size. Returns it if it has changed.
     @discardableResult
     func refreshSize() -> Size? {
-        var (columns, rows) = (Int32(), Int32())
+        var columns = Int32()
+        var rows = Int32()
         guard warren_window_size(streams.terminal, &columns, &rows) == 1 else { return nil }
         let new = Size(columns: Int(columns), rows: Int(rows))
         guard new != size else { return nil }

@@ -12,7 +12,8 @@ final class SelfPipe: Sendable {
             _ = fcntl(end, F_SETFD, FD_CLOEXEC)
             _ = fcntl(end, F_SETFL, O_NONBLOCK)
         }
-        (readEnd, writeEnd) = (ends[0], ends[1])
+        readEnd = ends[0]
+        writeEnd = ends[1]
     }
 
     deinit {
@@ -31,7 +32,8 @@ final class SelfPipe: Sendable {
     /// Takes all bytes out of the pipe.
     @discardableResult
     func drain() -> [UInt8] {
-        var (bytes, chunk) = ([UInt8](), [UInt8](repeating: 0, count: 256))
+        var bytes = [UInt8]()
+        var chunk = [UInt8](repeating: 0, count: 256)
         while case let count = read(readEnd, &chunk, 256), count > 0 { bytes += chunk[..<count] }
         return bytes
     }

@@ -19,7 +19,10 @@ package struct DialogBox: Hashable, Sendable {
         guard area.columns >= 2, area.rows >= 2 else {
             return Rect(column: area.column, row: area.row, columns: 0, rows: 0)
         }
-        let (left, top, right, bottom) = (area.column, area.row, area.endColumn - 1, area.endRow - 1)
+        let left = area.column
+        let top = area.row
+        let right = area.endColumn - 1
+        let bottom = area.endRow - 1
         let inside = area.columns - 2
         frame.fill(Rect(column: left + 1, row: top, columns: inside, rows: 1), with: "─", style: style)
         frame.fill(Rect(column: left + 1, row: bottom, columns: inside, rows: 1), with: "─", style: style)

@@ -11,7 +11,8 @@ package struct TextField: Hashable, Sendable {
 
     /// A field with a text and the cursor at its end.
     package init(text: String = "", maximumLength: Int = 1_024, takesLines: Bool = false) {
-        (self.maximumLength, self.takesLines) = (max(maximumLength, 0), takesLines)
+        self.maximumLength = max(maximumLength, 0)
+        self.takesLines = takesLines
         characters = []
         cursor = 0
         insert(text)

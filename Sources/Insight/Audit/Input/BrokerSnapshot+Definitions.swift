@@ -8,7 +8,8 @@ extension BrokerSnapshot {
         let mirrors = definitions.policies?.contains { $0.definition["ha-mode"] != nil } == true
         let version = definitions.rabbitVersion ?? (mirrors ? "3.13" : "4.3")
         self.init(source: file, broker: EndpointCapabilities(product: .rabbitMQ, version: version))
-        (isLive, isVersionAssumed) = (false, definitions.rabbitVersion == nil)
+        isLive = false
+        isVersionAssumed = definitions.rabbitVersion == nil
         let unnamed = only ?? "/"
         readPolicies(definitions, unnamed: unnamed)
         if let only { policies.removeAll { $0.vhost !== only } }
@@ -16,9 +17,9 @@ extension BrokerSnapshot {
         let defaults = Dictionary((definitions.vhosts ?? []).map { ($0.name.exact, $0.defaultQueueType) }) { $1 }
         queues = (definitions.queues ?? []).map { declared in
             var queue = QueueInfo(vhost: declared.vhost ?? unnamed, name: declared.name)
-            (queue.durable, queue.autoDelete, queue.arguments) = (
-                declared.durable, declared.autoDelete, declared.arguments
-            )
+            queue.durable = declared.durable
+            queue.autoDelete = declared.autoDelete
+            queue.arguments = declared.arguments
             let usual = declared.durable && !declared.autoDelete ? defaults[queue.vhost.exact] ?? nil : nil
             queue.type =
                 (declared.arguments["x-queue-type"]?.stringValue ?? declared.type ?? usual).map(
@@ -28,10 +29,11 @@ extension BrokerSnapshot {
         }
         exchanges = (definitions.exchanges ?? []).map { declared in
             var exchange = ExchangeInfo(vhost: declared.vhost ?? unnamed, name: declared.name)
-            (exchange.type, exchange.durable, exchange.arguments) = (
-                declared.type, declared.durable, declared.arguments
-            )
-            (exchange.autoDelete, exchange.internal) = (declared.autoDelete, declared.internal)
+            exchange.type = declared.type
+            exchange.durable = declared.durable
+            exchange.arguments = declared.arguments
+            exchange.autoDelete = declared.autoDelete
+            exchange.internal = declared.internal
             exchange.policy = index.matching(exchange.id, .exchange)?.name
             return exchange
         }
@@ -93,7 +95,8 @@ extension BrokerSnapshot {
         for vhost in (queues.map(\.vhost) + exchanges.map(\.vhost)).distinctNames {
             for (name, type) in types where !declared.contains(ObjectID(vhost: vhost, name: name)) {
                 var exchange = ExchangeInfo(vhost: vhost, name: name)
-                (exchange.type, exchange.durable) = (type, true)
+                exchange.type = type
+                exchange.durable = true
                 exchanges.append(exchange)
             }
         }

@@ -46,7 +46,9 @@ final class QueueFacts {
         // LavinMQ accepts the type quorum and makes a classic queue.
         let type = broker.product == .lavinMQ && info.type == .quorum ? nil : info.type
         guard info.exclusive != true, let kind = Kind(rawValue: (type ?? .classic).rawValue) else { return nil }
-        (self.info, self.kind, policy) = (info, kind, policies.definition(of: info))
+        self.info = info
+        self.kind = kind
+        policy = policies.definition(of: info)
         rules = QueueRules(type: type ?? .classic, arguments: info.arguments, policy: policy)
         guard kind == .quorum || kind == .classic && broker.product == .lavinMQ else { return }
         deliveryLimit = rules.deliveryLimit(on: broker).flatMap {

@@ -69,7 +69,10 @@ package struct Path: Hashable, Sendable {
         package var title: String { kind.title(name) }
 
         init(_ kind: Kind, _ name: String, via: String = "", isWeak: Bool = false) {
-            (self.kind, self.name, self.via, self.isWeak) = (kind, name, via, isWeak)
+            self.kind = kind
+            self.name = name
+            self.via = via
+            self.isWeak = isWeak
         }
     }
 

@@ -36,7 +36,9 @@ package struct AuditReport: Sendable {
         findings = kept.indices.sorted {
             (keys[$1].severity, keys[$0].rank, keys[$0].id) < (keys[$0].severity, keys[$1].rank, keys[$1].id)
         }.map { kept[$0] }
-        (source, product, isLive) = (survey.source, survey.broker.productTitle, survey.isLive)
+        source = survey.source
+        product = survey.broker.productTitle
+        isLive = survey.isLive
         ignored = all.count - kept.count
         let known = Set(survey.leftOut.map(\.policy))
         let leftOut = survey.leftOut + auditor.policies.leftOut.filter { !known.contains($0.policy) }

@@ -38,7 +38,8 @@ package struct IgnoreList: Sendable {
                 throw Problem(description: "line \(line): there is no rule '\(first)'; see --list-rules")
             }
             let split = words.dropLast().lastIndex(of: "in")
-            let (name, vhost) = (words[..<(split ?? words.endIndex)], split.map { words[($0 + 1)...] } ?? [])
+            let name = words[..<(split ?? words.endIndex)]
+            let vhost = split.map { words[($0 + 1)...] } ?? []
             func glob(_ words: ArraySlice<Substring>) -> Glob {
                 Glob(words.isEmpty ? "*" : words.joined(separator: " "))
             }

@@ -8,7 +8,8 @@ extension Auditor {
 
     /// For each queue, the routes of its dead letters, and the queues that dead-letter into it.
     var deadLetterGraph: (routes: [QueueID: [DeadLetterRoute]], sources: [QueueID: [QueueFacts]]) {
-        var (routes, sources) = ([QueueID: [DeadLetterRoute]](), [QueueID: [QueueFacts]]())
+        var routes = [QueueID: [DeadLetterRoute]]()
+        var sources = [QueueID: [QueueFacts]]()
         for queue in queues {
             guard let exchange = queue.deadLetterExchange else { continue }
             let own = routing.deadLetterRoutes(
@@ -89,7 +90,8 @@ extension Auditor {
 
     /// The broker does not put a dead letter into a queue where it has died, unless a consumer has rejected it since.
     private func cycle(from start: QueueFacts, routes: [QueueID: [DeadLetterRoute]]) -> Finding? {
-        var (queue, steps) = (start, [Path.Step]())
+        var queue = start
+        var steps = [Path.Step]()
         for _ in 0..<Self.maxCycleLength {
             // A cycle that needs a delivery limit is reported only at the queue that has it.
             let passesOn = queue.messageTTL != nil || queue.dropsHead || queue === start && queue.deliveryLimit != nil

@@ -7,7 +7,8 @@ extension Auditor {
 
     func replicas(of queue: QueueFacts) -> [Finding] {
         guard queue.isDurable else { return [] }
-        let (members, online) = (queue.info.members?.count ?? 0, queue.info.online?.count)
+        let members = queue.info.members?.count ?? 0
+        let online = queue.info.online?.count
         let hasMajority = members == 0 || (online ?? members) * 2 > members
         guard hasMajority, !["down", "crashed", "stopped", "minority"].contains(queue.info.state) else {
             return [down(queue)]

@@ -3,7 +3,10 @@ package struct Release: Hashable, Comparable, Sendable, CustomStringConvertible 
     private let major: Int
     private let minor: Int
 
-    private init(_ major: Int, _ minor: Int) { (self.major, self.minor) = (major, minor) }
+    private init(_ major: Int, _ minor: Int) {
+        self.major = major
+        self.minor = minor
+    }
 
     /// Reads "4.2" or "4.2.5"; nil for any other text.
     package init?(_ version: String) {

@@ -60,7 +60,10 @@ package struct UpgradeChecklist: Sendable {
     /// - Throws: ``EndpointError/notBegun(_:reason:)`` if no supported path leads to the goal.
     package init(_ snapshot: UpgradeSnapshot, goal: Release) throws(EndpointError) {
         let survey = snapshot.survey
-        (source, from, gaps, isMove) = (survey.source, snapshot.release, survey.gaps, survey.broker.product == .warren)
+        source = survey.source
+        from = snapshot.release
+        gaps = survey.gaps
+        isMove = survey.broker.product == .warren
         isLive = survey.isLive
         product = isMove ? survey.broker.productTitle : "RabbitMQ " + snapshot.versions.joined(separator: " and ")
         steps = isMove ? [goal] : from.steps(to: goal)

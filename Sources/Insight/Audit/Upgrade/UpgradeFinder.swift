@@ -20,7 +20,10 @@ struct UpgradeFinder {
     private var survey: BrokerSnapshot { snapshot.survey }
 
     init(_ snapshot: UpgradeSnapshot, rules: Set<UpgradeRule>, flags: Set<String>, goal: Release) {
-        (self.snapshot, auditor, self.rules, requiredFlags) = (snapshot, Auditor(snapshot.survey), rules, flags)
+        self.snapshot = snapshot
+        auditor = Auditor(snapshot.survey)
+        self.rules = rules
+        requiredFlags = flags
         deniesGlobalQoS = Release.table.contains {
             snapshot.release < $0.release && $0.release <= goal && $0.rules.contains(.globalQoS)
         }
@@ -170,7 +173,8 @@ struct UpgradeFinder {
             first, _ in first
         }
         return survey.policies.filter { $0.definition["ha-mode"] != nil }.map { policy in
-            var (item, stripped) = (item(rule, policy), policy)
+            var item = item(rule, policy)
+            var stripped = policy
             stripped.definition = policy.definition.withoutMirroring
             if let count = waiting[policy] {
                 item.detail = "it still mirrors \(count.counting("queue"))"

@@ -42,9 +42,8 @@ package enum UpgradeRule: String, CaseIterable, Sendable {
 
     /// What changes, what to do, and where that is documented.
     package var words: (effect: String, remedy: String, source: String) {
-        let (docs, notes) = (
-            "https://www.rabbitmq.com/docs/", "https://github.com/rabbitmq/rabbitmq-server/releases/tag/"
-        )
+        let docs = "https://www.rabbitmq.com/docs/"
+        let notes = "https://github.com/rabbitmq/rabbitmq-server/releases/tag/"
         return switch self {
         case .experimentalKhepri:
             (

@@ -23,7 +23,9 @@ extension ActionRecord {
             case .moved(let tally, _):
                 count = tally.moved
                 error = tally.problem
-            case .converted(let conversion): (count, error) = (conversion.moved, conversion.problem)
+            case .converted(let conversion):
+                count = conversion.moved
+                error = conversion.problem
             case .accepted, .compared, .published: break
             }
         case .failure(let failure):

@@ -45,9 +45,15 @@ package struct ActionRecord: Codable, Hashable, Sendable {
     package init(
         action: String, kind: String, target: ObjectID, settings: [String: JSONValue], endpoint: String, time: Date
     ) {
-        (self.action, self.kind, vhost, name) = (action, kind, target.vhost, target.name)
-        (self.settings, self.endpoint, self.time) = (settings, endpoint, Self.text(of: time))
-        (process, outcome) = (ProcessInfo.processInfo.processIdentifier, .requested)
+        self.action = action
+        self.kind = kind
+        vhost = target.vhost
+        name = target.name
+        self.settings = settings
+        self.endpoint = endpoint
+        self.time = Self.text(of: time)
+        process = ProcessInfo.processInfo.processIdentifier
+        outcome = .requested
     }
 
     static func text(of time: Date) -> String {

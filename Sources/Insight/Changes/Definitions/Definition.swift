@@ -28,7 +28,9 @@ package struct Definition: Hashable, Sendable {
         package let names: [String]
 
         package init(_ kind: Kind, _ vhost: String?, _ names: String...) {
-            (self.kind, self.vhost, self.names) = (kind, vhost ?? "", names)
+            self.kind = kind
+            self.vhost = vhost ?? ""
+            self.names = names
         }
 
         package static func == (left: ID, right: ID) -> Bool {
@@ -59,7 +61,9 @@ package struct Definition: Hashable, Sendable {
     package var content: Content
 
     package init(_ id: ID, _ fields: [String: JSONValue?], _ content: Content) {
-        (self.id, self.fields, self.content) = (id, fields.compactMapValues { $0 }, content)
+        self.id = id
+        self.fields = fields.compactMapValues { $0 }
+        self.content = content
     }
 
     /// Its name for a person.
@@ -231,7 +235,8 @@ extension Definition {
         var queue = queue
         queue.vhost = vhost
         var compared = queue
-        (compared.type, compared.arguments["x-queue-type"]) = (queue.queueType, nil)
+        compared.type = queue.queueType
+        compared.arguments["x-queue-type"] = nil
         return Definition(ID(.queue, vhost, queue.name), fields(compared), .queue(queue))
     }
 

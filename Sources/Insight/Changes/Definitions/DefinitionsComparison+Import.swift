@@ -54,8 +54,11 @@ extension DefinitionsComparison {
     package func send(to endpoint: any Inspecting) async throws(EndpointError) {
         let endpoint = try endpoint.configuring
         let sent = differences.filter(\.isSent)
-        var (first, last, rest) = (vhosts(sent.map(\.item)).map(Setting.vhost), [Setting](), BrokerDefinitions())
-        var (policies, operatorPolicies) = ([Int: BrokerDefinitions](), [PolicyInfo]())
+        var first = vhosts(sent.map(\.item)).map(Setting.vhost)
+        var last = [Setting]()
+        var rest = BrokerDefinitions()
+        var policies = [Int: BrokerDefinitions]()
+        var operatorPolicies = [PolicyInfo]()
         var parameters = BrokerDefinitions()
         for difference in sent {
             switch difference.item.content {

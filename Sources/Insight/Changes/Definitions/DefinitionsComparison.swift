@@ -12,7 +12,9 @@ package struct DefinitionsComparison: Hashable, Sendable {
         /// Compares only one vhost if `vhost` names one. Hashes are salted, so users that both sides have keep their
         /// passwords; with `takesPasswords` another hash is a difference.
         package init(source: DefinitionsSource, vhost: String?, takesPasswords: Bool) {
-            (self.source, self.vhost, self.takesPasswords) = (source, vhost, takesPasswords)
+            self.source = source
+            self.vhost = vhost
+            self.takesPasswords = takesPasswords
         }
 
         /// The request that checks an import. The broker has salted a plain password, so its hash differs again.
@@ -46,7 +48,9 @@ package struct DefinitionsComparison: Hashable, Sendable {
             throw .notBegun(
                 "the comparison", reason: "\(request.source.name) lists no vhosts; choose the vhost to compare")
         }
-        (self.request, self.broker, present) = (request, broker, here.definitions.items())
+        self.request = request
+        self.broker = broker
+        present = here.definitions.items()
         let unexported = (here.unexportedUsers + request.source.unexportedUsers).distinctNames
         unexportedUsers = unexported
         let wanted = source.items(in: source.areOfOneVhost ? request.vhost : nil)
@@ -58,7 +62,8 @@ package struct DefinitionsComparison: Hashable, Sendable {
         // What an item depends on comes before it.
         var added: [Definition.ID: Definition] = [:]
         for id in ids where (wanted[id] ?? present[id])?.user.map(unexported.contains(name:)) != true {
-            var (old, new) = (present[id], wanted[id])
+            var old = present[id]
+            var new = wanted[id]
             adjust(&old, &new, added)
             guard var difference = Difference(here: old, source: new) else {
                 equalCount += 1
@@ -80,9 +85,9 @@ package struct DefinitionsComparison: Hashable, Sendable {
             guard user.password != nil || user.passwordHash != stored.passwordHash else { return }
             if !request.takesPasswords {
                 saltedUsers.append(user.name)
-                (user.password, user.passwordHash, user.hashingAlgorithm) = (
-                    nil, stored.passwordHash, stored.hashingAlgorithm
-                )
+                user.password = nil
+                user.passwordHash = stored.passwordHash
+                user.hashingAlgorithm = stored.hashingAlgorithm
                 new?.content = .setting(.user(user))
                 new?.fields["login"] = old?.fields["login"]
             } else if old?.fields["login"] == new?.fields["login"] {
@@ -108,7 +113,8 @@ package struct DefinitionsComparison: Hashable, Sendable {
 
     /// Why an import cannot make a difference go away; nil if it can.
     private func obstacle(to difference: Difference, _ sent: [Definition.ID: Definition]) -> String? {
-        let (item, id) = (difference.item, difference.item.id)
+        let item = difference.item
+        let id = difference.item.id
         if difference.isInBoth, id.kind == .queue || id.kind == .exchange {
             return "an existing \(id.kind.noun) cannot be changed; delete it first"
         }
@@ -132,7 +138,8 @@ package struct DefinitionsComparison: Hashable, Sendable {
 
     /// What the broker lacks to hold an item, as the rest of a sentence; nil if it lacks nothing.
     private func lack(of item: Definition) -> String? {
-        let (name, value) = (item.id.names.first, item.fields["value"]?.stringValue ?? "")
+        let name = item.id.names.first
+        let value = item.fields["value"]?.stringValue ?? ""
         switch item.id.kind {
         case .topicPermission where !broker.hasTopicPermissions: return "does not support topic permissions"
         case .userLimit where !broker.hasUserLimits: return "does not support user limits"

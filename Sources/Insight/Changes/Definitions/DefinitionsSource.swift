@@ -185,7 +185,9 @@ package struct OtherBroker: Hashable, Sendable {
 
     /// A context by its name, or a URL with its login.
     package init(name: String, user: String?, password: String?) {
-        (self.name, self.user, self.password) = (name, user, password)
+        self.name = name
+        self.user = user
+        self.password = password
     }
 }
 

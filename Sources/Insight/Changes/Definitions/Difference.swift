@@ -44,12 +44,15 @@ package struct Difference: Hashable, Sendable {
         self.item = item
         isInBoth = here != nil && source != nil
         verdict = isInBoth ? .changed : source == nil ? .onlyHere : .added
-        let (old, new) = (here?.fields ?? [:], source?.fields ?? [:])
+        let old = here?.fields ?? [:]
+        let new = source?.fields ?? [:]
         fields = Set(old.keys).union(new.keys).sorted().filter { old[$0] != new[$0] }.map { name in
-            let (shownOld, shownNew) = (Self.shown(old[name], name), Self.shown(new[name], name))
+            let shownOld = Self.shown(old[name], name)
+            let shownNew = Self.shown(new[name], name)
             guard shownOld == shownNew else { return Field(name: name, here: shownOld, source: shownNew) }
             // The values look the same, as 5 and "5" do, or differ only in what is hidden.
-            let (typedOld, typedNew) = (old[name]?.hidingPasswords.json, new[name]?.hidingPasswords.json)
+            let typedOld = old[name]?.hidingPasswords.json
+            let typedNew = new[name]?.hidingPasswords.json
             return typedOld == typedNew || JSONValue.isSecret(name)
                 ? Field(name: name, here: shownOld, source: "a different password")
                 : Field(name: name, here: typedOld, source: typedNew)

@@ -9,7 +9,10 @@ package struct Preferences: Hashable, Sendable, Codable {
         package var by: String
         package var descending: Bool
 
-        package init(by: String, descending: Bool) { (self.by, self.descending) = (by, descending) }
+        package init(by: String, descending: Bool) {
+            self.by = by
+            self.descending = descending
+        }
     }
 
     package var theme: String?
@@ -21,7 +24,9 @@ package struct Preferences: Hashable, Sendable, Codable {
     package var mutes: [String: Mutes]?
 
     package init(theme: String? = nil, columns: [String: [String]] = [:], orders: [String: Order] = [:]) {
-        (self.theme, self.columns, self.orders) = (theme, columns, orders)
+        self.theme = theme
+        self.columns = columns
+        self.orders = orders
     }
 
     /// Takes over only what differs between two other values, so that two consoles keep each other's choices.

@@ -46,9 +46,8 @@ struct StuckConsumer: Rule {
     var size: Double { Double(holders.count) }
 
     var summary: String {
-        let (silence, backlog) = (
-            "no ack for \(holders[0].seconds.asAge) from", ready > 0 ? "; \(ready.grouped) ready" : ""
-        )
+        let silence = "no ack for \(holders[0].seconds.asAge) from"
+        let backlog = ready > 0 ? "; \(ready.grouped) ready" : ""
         guard holders.count == 1 else {
             return
                 "\(silence) \(holders.count) of \(consumers.counting("consumer")), which hold \(held.counting("message"))"

@@ -17,7 +17,10 @@ package struct ClusterNode: Hashable, Sendable, Codable {
     package var evidence = ""
 
     /// A node without a past.
-    package init(name: String, state: NodeState) { (self.name, self.state) = (name, state) }
+    package init(name: String, state: NodeState) {
+        self.name = name
+        self.state = state
+    }
 
     /// Whether the node is known to serve clients.
     package var isServing: Bool { state.isServing }

@@ -20,7 +20,8 @@ extension ClusterLog {
                 track.buckets[$0] == nil || track.time(of: $0) < from ?? -.infinity
             }
             let start = first.map { $0 + 1 } ?? 0
-            (part.start, part.confirms) = (track.time(of: start), track.buckets[start...].compactMap { $0 })
+            part.start = track.time(of: start)
+            part.confirms = track.buckets[start...].compactMap { $0 }
             return part
         }
         return excerpt

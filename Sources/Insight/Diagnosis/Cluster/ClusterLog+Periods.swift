@@ -25,10 +25,16 @@ extension ClusterLog {
         }
 
         init(_ begin: Event, _ state: NodeState?, until: Double) {
-            (self.begin, self.state, from, self.until) = (begin, state, begin.at, until)
+            self.begin = begin
+            self.state = state
+            from = begin.at
+            self.until = until
         }
 
-        mutating func close(by event: Event) { (end, until) = (event, event.earliest) }
+        mutating func close(by event: Event) {
+            end = event
+            until = event.earliest
+        }
     }
 
     /// The times in which a node did not run or was not observed, oldest first.

@@ -135,14 +135,16 @@ package struct ClusterLog: Hashable, Sendable {
             if let known = cluster[name], known.state == state, known.since != nil { return known }
             var node = ClusterNode(name: name, state: state)
             if state != .running, let period = periods(ofNode: name).last, period.end == nil {
-                (node.since, node.notBefore) = (period.from, period.isBeginUnknown ? nil : period.begin.earliest)
+                node.since = period.from
+                node.notBefore = period.isBeginUnknown ? nil : period.begin.earliest
             }
             return node
         }
     }
 
     mutating func advance(to time: Double, wallClock: Double) {
-        (now, self.wallClock) = (time, wallClock)
+        now = time
+        self.wallClock = wallClock
         if isPolled, firstPoll == nil || nodes.isEmpty && queues.isEmpty { firstPoll = now }
     }
 
@@ -165,7 +167,8 @@ package struct ClusterLog: Hashable, Sendable {
             queue.type = seen.type
             queue.members = seen.members
             queue.online = seen.online
-            (queue.leader, queue.leaderlessAt) = (seen.leader, seen.leaderlessAt)
+            queue.leader = seen.leader
+            queue.leaderlessAt = seen.leaderlessAt
             if queue.leaders.isEmpty || queue.leaders.last?.leader != seen.leader {
                 // Two answers with the same time: the later one is right.
                 if queue.leaders.last?.from == now { queue.leaders.removeLast() }

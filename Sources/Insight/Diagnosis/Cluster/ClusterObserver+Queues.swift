@@ -125,7 +125,8 @@ extension ClusterObserver {
     private typealias Judgement = (status: WatchedQueue.Status, cause: ClusterNode?, seenAt: Double?)
 
     private func status(of queue: WatchedQueue) -> Judgement {
-        let (report, reportedAt) = (queue.report, queue.reportedAt.lowerBound)
+        let report = queue.report
+        let reportedAt = queue.reportedAt.lowerBound
         let nodes = report.members.compactMap { cluster[$0] }
         let away = nodes.filter { isAway($0, for: report) }.sorted { $0.since ?? 0 < $1.since ?? 0 }
         let isDown = report.needsMajority ? away.count * 2 >= report.members.count : away.count == report.members.count
@@ -185,7 +186,8 @@ extension ClusterObserver {
     private mutating func update(at place: Int, to new: Judgement) {
         var queue = queues[place]
         defer { queues[place] = queue }
-        let (old, report) = (queue, queue.report)
+        let old = queue
+        let report = queue.report
         // A node that has gone away may also have taken a new leader with it, which no report has named.
         let isInterrupted = new.status == .electing && new.seenAt.map { $0 - (old.seenAt ?? $0) > 8_000 } == true
         queue.status = new.status
@@ -199,16 +201,20 @@ extension ClusterObserver {
             queue: report.id.name)
         switch new.status {
         case .led(let leader):
-            (queue.leader, queue.isLost) = ((leader, report.term), false)
+            queue.leader = (leader, report.term)
+            queue.isLost = false
             guard old.isLost || old.leader.map({ $0.node != leader }) == true else { return }
             // A leader that has its majority again goes on without an election.
             let isElected = report.isReplicated && (report.term == nil || report.term != old.leader?.term)
-            (event.kind, event.node, event.term) = (isElected ? .leaderElected : .available, leader, report.term)
+            event.kind = isElected ? .leaderElected : .available
+            event.node = leader
+            event.term = report.term
             event.notBefore = event.notBefore ?? old.seenAt
             if let term = old.term, term.number == report.term, let began = term.began,
                 began.upperBound > old.seenAt ?? 0
             {
-                (event.notBefore, event.at) = (max(began.lowerBound, old.seenAt ?? 0), began.upperBound)
+                event.notBefore = max(began.lowerBound, old.seenAt ?? 0)
+                event.at = began.upperBound
             }
         case .electing where old.status == .down: return
         case .electing, .down:
@@ -227,11 +233,17 @@ extension ClusterObserver {
                 event.notBefore = old.ledAt
             }
             if old.isLost, old.status == .unknown { event.notBefore = nil }
-            if event.notBefore == nil { (event.kind, event.state) = (.observed, .down) }
-            (queue.isLost, queue.seenAt) = (true, new.seenAt ?? event.notBefore ?? 0)
+            if event.notBefore == nil {
+                event.kind = .observed
+                event.state = .down
+            }
+            queue.isLost = true
+            queue.seenAt = new.seenAt ?? event.notBefore ?? 0
         case .unknown:
             guard old.isLost else { return }
-            (event.at, event.kind, event.state) = (log.now, .observed, .unknown)
+            event.at = log.now
+            event.kind = .observed
+            event.state = .unknown
         }
         let last = log.events.last { $0.isAbout(report.id) }
         event.at = max(event.at, last?.at ?? 0)

@@ -109,7 +109,9 @@ package struct ClusterObserver: Sendable {
         } else if case .heartbeat(let answer) = signal.answer {
             failure = answer
         }
-        let (names, wasListed, changedAt) = (evidence.names, evidence.listedAt != nil, evidence.changedAt)
+        let names = evidence.names
+        let wasListed = evidence.listedAt != nil
+        let changedAt = evidence.changedAt
         evidence.record(signal, known: cluster)
         if evidence.names != names { updateMembership(isNews: wasListed && evidence.alone.isEmpty, signal) }
         // Most heartbeats change nothing.
@@ -129,9 +131,12 @@ package struct ClusterObserver: Sendable {
         (self.heardAt, blindAt, cutLinks) = (nil, log.now, [:])
         evidence.forgetPresent()
         let nodes = cluster.nodes
-        let (isAsked, hasAllNodes) = (isAsked, cluster.hasAllNodes)
+        let isAsked = isAsked
+        let hasAllNodes = cluster.hasAllNodes
         log.cluster = Cluster()
-        (log.cluster.nodes, log.cluster.isAsked, log.cluster.hasAllNodes) = (nodes, isAsked, hasAllNodes)
+        log.cluster.nodes = nodes
+        log.cluster.isAsked = isAsked
+        log.cluster.hasAllNodes = hasAllNodes
     }
 
     private func unknown(since: Double, _ evidence: String) -> NodeEvidence.Verdict {
@@ -239,10 +244,12 @@ package struct ClusterObserver: Sendable {
     /// `isQuiet`: the change of a node that serves gets no event, because another one stands for all nodes.
     private mutating func change(_ old: ClusterNode, to verdict: NodeEvidence.Verdict, isQuiet: Bool = false) {
         guard let place = cluster.nodes.firstIndex(where: { $0.name == old.name }) else { return }
-        let (last, state) = (lastSeen[old.name], verdict.state)
+        let last = lastSeen[old.name]
+        let state = verdict.state
         var node = old
         if state != old.state || state != .unknown {
-            (node.evidence, node.seenFrom) = (verdict.evidence, verdict.seenFrom)
+            node.evidence = verdict.evidence
+            node.seenFrom = verdict.seenFrom
         }
         if state != old.state {
             let isFromWell = last?.state ?? .running == .running && state != .running && state != .unknown
@@ -251,7 +258,9 @@ package struct ClusterObserver: Sendable {
             since = min(log.now, max(since, old.since ?? 0, blindAt))
             if isFromWell { wellAt[old.name] = notBefore }
             if old.state == .unknown, last?.state == state { notBefore = nil }
-            (node.state, node.since, node.notBefore) = (state, since, notBefore.map { min($0, since) })
+            node.state = state
+            node.since = since
+            node.notBefore = notBefore.map { min($0, since) }
             if last == nil, state == .running {
                 node.since = nil
             } else if !isQuiet || old.state != .running {

@@ -134,7 +134,8 @@ extension NodeEvidence {
         // A drained node refuses connections too.
         guard isMissed || hasEnded || memberGoneAt > pulse.since && drained[old.name] == nil
         else {
-            (verdict.state, verdict.since) = (.unknown, pulse.askedAt)
+            verdict.state = .unknown
+            verdict.since = pulse.askedAt
             verdict.evidence = "refuses connections; no peer has reported whether it is down or in maintenance"
             return pulse.askedAt - pulse.since > (reports.contains(where: \.hasWaited) ? 15_000 : 5_000) ? verdict : nil
         }
@@ -241,7 +242,8 @@ extension NodeEvidence {
         }
         // In a split brain it lists the others as not running, although their members answer it.
         if old.state == .minority, last.isList {
-            (verdict.state, verdict.evidence) = (old.state, old.evidence)
+            verdict.state = old.state
+            verdict.evidence = old.evidence
             return verdict
         }
         guard missed.contains(where: { pulses[$0.name] == nil && foundAt[$0.name] ?? 0 <= last.from }) else {

@@ -54,7 +54,10 @@ struct NodeEvidence: Sendable {
     struct Pair: Hashable, Sendable, Comparable {
         let one, other: String
 
-        init(_ one: String, _ other: String) { (self.one, self.other) = (min(one, other), max(one, other)) }
+        init(_ one: String, _ other: String) {
+            self.one = min(one, other)
+            self.other = max(one, other)
+        }
         static func < (left: Pair, right: Pair) -> Bool { (left.one, left.other) < (right.one, right.other) }
     }
 
@@ -144,7 +147,13 @@ struct NodeEvidence: Sendable {
     }
 
     /// Drops what says something about the present, after a time in which nothing was heard.
-    mutating func forgetPresent() { (pulses, reports, drained, partitions, stopped) = ([:], [], [:], [:], [:]) }
+    mutating func forgetPresent() {
+        pulses = [:]
+        reports = []
+        drained = [:]
+        partitions = [:]
+        stopped = [:]
+    }
 
     mutating func expire(at now: Double) {
         reports.removeAll { now - $0.to > Self.reportLifetime }
@@ -182,7 +191,8 @@ struct NodeEvidence: Sendable {
         }
         let report = add(listed, signal, isList: true)
         guard signal.from >= listedAt ?? -.infinity else { return }
-        (names, listedAt) = (Set(listed.keys), signal.from)
+        names = Set(listed.keys)
+        listedAt = signal.from
         if report.isOfMajority {
             self.drained = Dictionary(drained.map { ($0, self.drained[$0] ?? signal.to) }) { $1 }
         }

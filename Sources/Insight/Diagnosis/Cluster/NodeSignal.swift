@@ -42,7 +42,10 @@ package struct NodeSignal: Hashable, Sendable, Codable {
     package var answer: Answer
 
     package init(node: String, from: Double, to: Double, answer: Answer) {
-        (self.node, self.from, self.to, self.answer) = (node, from, to, answer)
+        self.node = node
+        self.from = from
+        self.to = to
+        self.answer = answer
     }
 }
 

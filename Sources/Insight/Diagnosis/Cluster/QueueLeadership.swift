@@ -20,7 +20,8 @@ package struct QueueLeadership: Hashable, Sendable, Codable {
 
     /// Combines the queue's own state and that of its members.
     package init(_ queue: QueueInfo, replicas: [ReplicaStatus] = []) {
-        (id, isDurable) = (queue.id, queue.durable)
+        id = queue.id
+        isDurable = queue.durable
         let mirrors = queue.mirrors ?? []
         type = mirrors.isEmpty ? queue.type ?? .classic : .mirrored
         members = queue.members ?? ([queue.node].compactMap { $0 } + mirrors)
@@ -34,9 +35,11 @@ package struct QueueLeadership: Hashable, Sendable, Codable {
         self.replicas = replicas
         if !replicas.isEmpty {
             let leading = replicas.filter { $0.state == "leader" }.max { ($0.term ?? 0) < ($1.term ?? 0) }
-            (leader, term) = (leading?.node, leading?.term)
+            leader = leading?.node
+            term = leading?.term
             // The queue's own lists are older, and count the stopped member of a drained node as online.
-            (members, online) = (replicas.map(\.node), replicas.filter(\.isUp).map(\.node))
+            members = replicas.map(\.node)
+            online = replicas.filter(\.isUp).map(\.node)
         }
         // The last leader goes on calling itself the leader, but can confirm nothing.
         if isInMinority { leader = nil }

@@ -75,7 +75,8 @@ extension QueueFacts {
 
     /// How long the queue has usually grown before a consumer took something.
     var usualUncountedPause: Seconds {
-        var (falls, previous) = (0, 0)
+        var falls = 0
+        var previous = 0
         return total.map { count -> Int in
             falls += count < previous ? 1 : 0
             previous = count

@@ -37,7 +37,10 @@ package struct Remedy: Sendable, Codable {
     /// One or two sentences in the imperative.
     package let text: String
 
-    init(_ action: Action? = nil, _ text: String) { (self.action, self.text) = (action, text) }
+    init(_ action: Action? = nil, _ text: String) {
+        self.action = action
+        self.text = text
+    }
     init(_ text: String) { self.init(nil, text) }
 }
 

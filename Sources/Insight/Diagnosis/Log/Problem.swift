@@ -32,7 +32,10 @@ package struct Problem: Sendable {
         package let subject: BrokerObject
 
         /// Any pair is valid, also one that no rule finds.
-        package init(kind: Kind, subject: BrokerObject) { (self.kind, self.subject) = (kind, subject) }
+        package init(kind: Kind, subject: BrokerObject) {
+            self.kind = kind
+            self.subject = subject
+        }
     }
 
     /// Unique among the open problems of a log.
@@ -112,7 +115,9 @@ package struct Chart: Sendable {
         let step = max(span / 60, min(Seconds(KeptCounters.step), span / 3))
         let levels = stride(from: 0, through: span, by: step).reversed().map { Double(timeline.value(ago: $0) ?? 0) }
         values = figure.isRate ? zip(levels, levels.dropFirst()).map { max(0, $1 - $0) / step } : levels
-        (self.figure, start, end) = (figure, timeline.end - step * Seconds(values.count - 1), timeline.end)
+        self.figure = figure
+        start = timeline.end - step * Seconds(values.count - 1)
+        end = timeline.end
     }
 
     /// Makes a queue's newest sample the last value.
@@ -138,7 +143,9 @@ package struct BrokerObject: Hashable, Sendable, Codable {
 
     /// Leave out the virtual host for a node, a user or a virtual host itself.
     package init(_ type: Kind, _ name: String, in vhost: String = "") {
-        (self.type, self.vhost, self.name) = (type, vhost, name)
+        self.type = type
+        self.vhost = vhost
+        self.name = name
     }
 
     /// The subject of a problem that no single object has.
@@ -177,7 +184,10 @@ package struct Client: Hashable, Sendable, Codable {
 
     /// For a client that is known only from the details of a channel or a consumer.
     package init(connection: String, name: String, vhost: String, user: String?) {
-        (self.connection, self.name, self.vhost, self.user) = (connection, name, vhost, user)
+        self.connection = connection
+        self.name = name
+        self.vhost = vhost
+        self.user = user
     }
 
     /// Its connection as an object of a problem, under the client's name.

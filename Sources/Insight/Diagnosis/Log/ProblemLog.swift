@@ -39,7 +39,8 @@ package struct ProblemLog: Sendable, Codable {
     }
 
     mutating func update(with findings: [Finding], _ facts: Facts) {
-        let (now, wasQuiet) = (facts.now, open.isEmpty)
+        let now = facts.now
+        let wasQuiet = open.isEmpty
         var before = Dictionary(open.map { ($0.key, $0) }) { $1 }
         open = findings.uniqued(on: \.key).map { finding in
             Problem(finding, continuing: before.removeValue(forKey: finding.key), facts)

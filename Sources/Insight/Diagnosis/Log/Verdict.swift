@@ -10,7 +10,10 @@ package struct Verdict: Sendable {
         package let effects: [Problem]
 
         /// Without effects, the line is the problem alone.
-        package init(problem: Problem, effects: [Problem] = []) { (self.problem, self.effects) = (problem, effects) }
+        package init(problem: Problem, effects: [Problem] = []) {
+            self.problem = problem
+            self.effects = effects
+        }
 
         /// The cause, and then its effects.
         package var problems: [Problem] { [problem] + effects }
@@ -46,7 +49,8 @@ package struct Verdict: Sendable {
         let problems = log.open.filter { problem in vhost.map(problem.concerns) ?? true }
         let marked = problems.map { (problem: $0, isMuted: isMuted($0)) }
         let lines = Self.lines(marked.filter { !$0.isMuted }.map(\.problem))
-        (alarms, notes) = (lines.filter { $0.severity > .info }, lines.filter { $0.severity == .info })
+        alarms = lines.filter { $0.severity > .info }
+        notes = lines.filter { $0.severity == .info }
         muted = Self.lines(marked.filter(\.isMuted).map(\.problem))
         notChecked = vhost.map { name in log.notChecked.compactMap { $0.narrowed(to: name) } } ?? log.notChecked
     }

@@ -261,7 +261,8 @@ struct Observations: Sendable {
     private mutating func record(_ list: [ExchangeInfo], at now: Seconds) {
         Self.replace(&exchanges, by: list, key: \.id, new: { Tracked(info: $0) }) { exchange, info in
             var sample = Sample(nil)
-            (sample.published, sample.accepted) = ((info.publishIn?.value).asCount, (info.publishOut?.value).asCount)
+            sample.published = (info.publishIn?.value).asCount
+            sample.accepted = (info.publishOut?.value).asCount
             exchange.info = info
             exchange.history.record(sample, at: now)
         }
@@ -275,7 +276,8 @@ struct Observations: Sendable {
             var sample = Sample(info.messageStats)
             sample.unacked = info.messagesUnacknowledged.asCount
             if let vhost = info.vhost?.exact {
-                let (old, sum) = (channel.history.last ?? (isFirst ? sample : Sample(nil)), gains[vhost] ?? (0, 0, 0))
+                let old = channel.history.last ?? (isFirst ? sample : Sample(nil))
+                let sum = gains[vhost] ?? (0, 0, 0)
                 gains[vhost] = (
                     sum.published + max(0, sample.published - old.published),
                     sum.dropped + max(0, sample.dropped - old.dropped),
@@ -287,7 +289,8 @@ struct Observations: Sendable {
         }
         for index in vhosts.values.indices
         where vhosts.values[index].info.messageStats == nil && broker?.isRabbitMQ != true {
-            var (sum, gain) = (vhosts.values[index].history.last ?? Sample(nil), gains[vhosts.keys[index]] ?? (0, 0, 0))
+            var sum = vhosts.values[index].history.last ?? Sample(nil)
+            var gain = gains[vhosts.keys[index]] ?? (0, 0, 0)
             (sum.published, sum.dropped, sum.returned) = (
                 sum.published + gain.0, sum.dropped + gain.1, sum.returned + gain.2
             )

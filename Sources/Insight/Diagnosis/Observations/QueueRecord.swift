@@ -82,7 +82,9 @@ struct QueueRecord: Sendable {
     mutating func record(settings queue: QueueInfo) {
         isListedAsDown = !queue.isServing
         if queue.effectivePolicyDefinition != nil || rules == nil { rules = QueueRules(queue) }
-        (type, isExclusive, isAutoDelete) = (queue.type, queue.exclusive == true, queue.autoDelete == true)
+        type = queue.type
+        isExclusive = queue.exclusive == true
+        isAutoDelete = queue.autoDelete == true
     }
 
     private mutating func record(_ queue: QueueInfo, at now: Seconds) {

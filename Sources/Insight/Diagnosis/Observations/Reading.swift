@@ -107,7 +107,9 @@ package struct BrokerTraits: Hashable, Sendable, Codable {
 
     /// Keeps only what the rules use, so that a recording stays small.
     package init(_ broker: EndpointCapabilities) {
-        (isRabbitMQ, version, listsSessions) = (broker.product == .rabbitMQ, broker.version, broker.listsSessions)
+        isRabbitMQ = broker.product == .rabbitMQ
+        version = broker.version
+        listsSessions = broker.listsSessions
         statisticsInterval = broker.product == .warren ? 0 : broker.statisticsInterval / .seconds(1)
         seesAllClients = broker.user?.has(.monitoring) != false
     }
@@ -145,19 +147,23 @@ package struct NodeReport: Hashable, Sendable, Codable {
             let cut = cluster.cutLinks.filter { $0.between.first == node.name }.compactMap(\.between.last)
             report.unreachable = (report.unreachable + cut).distinctNames
             if areDated, let since = node.since {
-                (report.since, report.isSinceExact) = (since / 1_000, node.notBefore.map { since - $0 < 10_000 })
+                report.since = since / 1_000
+                report.isSinceExact = node.notBefore.map { since - $0 < 10_000 }
             }
-            (report.evidence, report.seenFrom) = (node.evidence.isEmpty ? nil : node.evidence, node.seenFrom)
-            (report.isSplit, report.isWaiting) = (
-                cluster.isSplit ? true : nil, cluster.isWaitingForUnknownNode ? true : nil
-            )
+            report.evidence = node.evidence.isEmpty ? nil : node.evidence
+            report.seenFrom = node.seenFrom
+            report.isSplit = cluster.isSplit ? true : nil
+            report.isWaiting = cluster.isWaitingForUnknownNode ? true : nil
             return report
         }
     }
 
     /// A node with the alarms and partitions that it reports.
     package init(_ node: NodeInfo, state: NodeState, since: Seconds? = nil) {
-        (name, self.state, self.since, unreachable) = (node.name, state, since, node.partitions)
+        name = node.name
+        self.state = state
+        self.since = since
+        unreachable = node.partitions
         guard node.memAlarm != nil || node.memUsed != nil else { return }
         alarms = [("memory", node.memAlarm), ("disk", node.diskFreeAlarm)].filter { $0.1 == true }.map(\.0)
     }

@@ -127,7 +127,8 @@ package enum Request: Hashable, Sendable, Codable {
         guard let screening = record.screening, let latest = record.latest, !facts.leaked.contains(.queue(id)) else {
             return nil
         }
-        let (entry, isTroubled) = (screening.entry, facts.troubled.contains(.queue(id)) || record.isListedAsDown)
+        let entry = screening.entry
+        let isTroubled = facts.troubled.contains(.queue(id)) || record.isListedAsDown
         let lost = entry.delivered.asCount - entry.settled.asCount - latest.unacked
         let hasStopped =
             screening.settledAt.map { (facts.patience...facts.periods.trend).contains(facts.now - $0) } == true

@@ -36,20 +36,29 @@ struct Sample: Hashable, Sendable {
     /// From figures by their names in the HTTP API.
     fileprivate init(_ figure: (String) -> Int?) {
         func count(_ name: String) -> Int { figure(name).asCount }
-        (ready, unacked) = (count("messages_ready"), count("messages_unacknowledged"))
+        ready = count("messages_ready")
+        unacked = count("messages_unacknowledged")
         keptBack = max(0, count("messages") - ready - unacked)
-        (published, accepted, delivered) = (count("publish"), count("confirm"), count("deliver_get"))
-        (redelivered, emptyPolls) = (count("redeliver"), count("get_empty"))
+        published = count("publish")
+        accepted = count("confirm")
+        delivered = count("deliver_get")
+        redelivered = count("redeliver")
+        emptyPolls = count("get_empty")
         settled = count("ack") + count("deliver_no_ack") + count("get_no_ack")
-        (dropped, returned) = (count("drop_unroutable"), count("return_unroutable"))
+        dropped = count("drop_unroutable")
+        returned = count("return_unroutable")
     }
 
     init(_ stats: MessageStats?) {
         func count(_ counter: (MessageStats) -> Measured?) -> Int { (stats.flatMap(counter)?.value).asCount }
-        (published, accepted, delivered) = (count { $0.publish }, count { $0.confirm }, count { $0.deliverGet })
-        (redelivered, emptyPolls) = (count { $0.redeliver }, count { $0.getEmpty })
+        published = count { $0.publish }
+        accepted = count { $0.confirm }
+        delivered = count { $0.deliverGet }
+        redelivered = count { $0.redeliver }
+        emptyPolls = count { $0.getEmpty }
         settled = count { $0.ack } + count { $0.deliverNoAck } + count { $0.getNoAck }
-        (dropped, returned) = (count { $0.dropUnroutable }, count { $0.returnUnroutable })
+        dropped = count { $0.dropUnroutable }
+        returned = count { $0.returnUnroutable }
     }
 
     /// Nil if the queue has no counts yet.
@@ -60,7 +69,8 @@ struct Sample: Hashable, Sendable {
     }
 
     mutating func setLevels(ready: Int?, unacked: Int?, total: Int?) {
-        (self.ready, self.unacked) = (ready.asCount, unacked.asCount)
+        self.ready = ready.asCount
+        self.unacked = unacked.asCount
         keptBack = max(0, total.asCount - self.ready - self.unacked)
     }
 
@@ -96,7 +106,8 @@ extension Timeline<Sample> {
 
     /// Puts the broker's own samples before those that were seen here.
     mutating func prepend(_ past: KeptCounters, at now: Seconds, adjust: (inout Sample) -> Void = { _ in }) {
-        let (seen, step) = (rows, Seconds(KeptCounters.step))
+        let seen = rows
+        let step = Seconds(KeptCounters.step)
         let count = Swift.min(past.figures.values.map(\.count).max() ?? 0, KeptCounters.span / KeptCounters.step + 1)
         // An earlier answer may have figures that are one step old. A newer sample before it would look like a fall.
         let cutoff = seen.first.map { $0.time < now ? $0.time - Self.maxListedAge * step : now } ?? now

@@ -28,7 +28,8 @@ struct Turnover: Sendable {
     var hasNewcomer: Bool { open.values.contains { $0.seenAt == lookedAt } }
 
     mutating func record(_ connections: [ConnectionInfo], at now: Seconds) {
-        let (before, isFirst) = (open, now - lookedAt > Timeline<Int>.maxGap)
+        let before = open
+        let isFirst = now - lookedAt > Timeline<Int>.maxGap
         open = Dictionary(connections.map { ($0.name, before[$0.name] ?? ($0.vhost, isFirst ? nil : now)) }) { $1 }
         for (name, gone) in before where open[name] == nil {
             guard let seenAt = gone.seenAt, lookedAt - seenAt < Self.maxStay else { continue }

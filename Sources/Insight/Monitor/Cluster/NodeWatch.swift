@@ -71,7 +71,11 @@ struct NodeWatch: Sendable {
         let endpoint: Int
         let extra: Int
 
-        init(_ question: Question) { (kind, endpoint, extra) = (question.kind, question.endpoint, question.extra) }
+        init(_ question: Question) {
+            kind = question.kind
+            endpoint = question.endpoint
+            extra = question.extra
+        }
     }
 
     private struct Slot: Sendable {
@@ -170,7 +174,9 @@ struct NodeWatch: Sendable {
         case (_, .terms), (_, .depths): slot.notBefore = askedAt + (now - askedAt) * 5
         case (_, .members): getsMembers = true
         // Each such answer writes a crash report to the broker's log.
-        case (.members, .failed(.server(500, _)?)): (getsMembers, slot.notBefore) = (false, now + .seconds(3))
+        case (.members, .failed(.server(500, _)?)):
+            getsMembers = false
+            slot.notBefore = now + .seconds(3)
         case (.members, .failed(nil)), (.nodes, .failed(.notFound?)): slot.notBefore = now + .seconds(5)
         case (.terms, .failed): slot.notBefore = now + Self.alertTime
         case (_, .failed(.unauthorized?)), (_, .failed(.forbidden?)), (_, .failed(.throttled?)):

@@ -162,7 +162,8 @@ extension FailoverTimeline.QueueLine {
         let now = recording.now
         id = queue.id
         type = queue.type
-        (leader, isInMinority) = (queue.leader, queue.isInMinority)
+        leader = queue.leader
+        isInMinority = queue.isInMinority
         let spans = recording.periods(of: queue)
         var outage = outage
         // Between slow publishes a short election makes no pause, but the broker's own events have timed it.
@@ -189,10 +190,12 @@ extension FailoverTimeline.QueueLine {
         isLeaderUnknown = queue.isLeaderUnknown(at: now)
         // The queue has no leader, and no event tells since when.
         let isUnseen = queue.leader == nil && !isLeaderUnknown && spans.last.map { $0.end != nil } ?? true
-        let (known, gaps) = (recording.knownSince(queue) ?? -.infinity, recording.unobserved)
+        let known = recording.knownSince(queue) ?? -.infinity
+        let gaps = recording.unobserved
         leaderless = (0..<window.count).map { place in
             guard let time = recording.moment(of: place, in: window, since: recording.knownSince()) else { return nil }
-            let (from, to) = (window.time(of: place), window.time(of: place) + window.cell)
+            let from = window.time(of: place)
+            let to = window.time(of: place) + window.cell
             if gaps.contains(where: { $0.from <= time && time <= $0.until }) { return nil }
             if let span = spans.last(where: { $0.begin.earliest < to && ($0.end?.at ?? now) > from }) {
                 // A few seconds between two looks are drawn as part of it.
@@ -217,7 +220,10 @@ extension FailoverTimeline.QueueLine {
 }
 
 extension FailoverTimeline.Span {
-    fileprivate init(_ period: ClusterLog.Period) { (least, most) = (period.least, period.most) }
+    fileprivate init(_ period: ClusterLog.Period) {
+        least = period.least
+        most = period.most
+    }
 }
 
 extension ClusterLog {

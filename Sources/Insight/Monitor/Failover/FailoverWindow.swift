@@ -81,7 +81,8 @@ extension ClusterLog {
     /// The time whose state a cell shows: the end of the cell, so that a node that goes down within the cell is shown
     /// as down, but not later than now. Nil for a cell in the future or before the first poll.
     func moment(of place: Int, in window: FailoverWindow, since known: Double?) -> Double? {
-        let (start, end) = (window.time(of: place), window.time(of: place) + window.cell)
+        let start = window.time(of: place)
+        let end = window.time(of: place) + window.cell
         guard start < now else { return nil }
         // A live window ends with the last whole bucket: its last cell shows the state now.
         let time = end + ConfirmTrack.width > now ? now : end - 0.001

@@ -47,7 +47,8 @@ package struct FaultImpact: Hashable, Sendable {
         case .quorum, .stream:
             // A node may serve while its member does not: in maintenance, and soon after a start.
             let missing = members.filter { queue.online?.contains($0) == false || before.drained.contains($0) }
-            let (before, after) = (before.without(missing), after.without(missing))
+            let before = before.without(missing)
+            let after = after.without(missing)
             guard before.anyReachesMajority(of: members) else { return lacksMajority.append(queue.id) }
             if !after.anyReachesMajority(of: members) {
                 losesMajority.append(queue.id)

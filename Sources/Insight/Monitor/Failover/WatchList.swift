@@ -56,7 +56,8 @@ struct WatchList: Hashable, Sendable {
 
     /// Sets the user's choice; nil for the automatic one.
     mutating func choose(_ queues: [QueueID]?) {
-        let (before, now) = (Set(self.queues), Set(queues ?? []))
+        let before = Set(self.queues)
+        let now = Set(queues ?? [])
         added = added.union(now.subtracting(before)).intersection(now)
         removed = queues == nil ? [] : removed.union(before).subtracting(now)
         chosen = queues
@@ -76,7 +77,8 @@ struct WatchList: Hashable, Sendable {
     mutating func findAffected(_ listed: [QueueInfo], down: Set<String>) {
         var lost: [QueueInfo] = []
         for place in listed.indices where listed[place].exclusive != true {
-            let (id, leader) = (listed[place].id, listed[place].leader ?? listed[place].node)
+            let id = listed[place].id
+            let leader = listed[place].leader ?? listed[place].node
             if down.isEmpty, leaders[id] != leader { leaders[id] = leader }
             if listed[place].isDown || !down.isEmpty && (leaders[id] ?? leader).map(down.contains) == true {
                 lost.append(listed[place])
@@ -154,7 +156,8 @@ struct WatchList: Hashable, Sendable {
     /// replicas, preferably on a node that leads none of the others.
     private func best(_ candidates: [QueueInfo], beside kept: [QueueID]) -> [QueueID] {
         let others = candidates.filter { !kept.contains($0.id) }.sorted { isBetter($0, $1) }
-        let (replicated, alone) = (others.filter(\.isReplicated), others.filter { !$0.isReplicated })
+        let replicated = others.filter(\.isReplicated)
+        let alone = others.filter { !$0.isReplicated }
         let top = alone.first { hasConfirmedTraffic($0) }.map(rate) ?? 0
         let hasAlone = candidates.contains { !$0.isReplicated && kept.contains($0.id) }
         var room = places - kept.count

@@ -3,9 +3,13 @@ import WarrenManagementModel
 extension OverviewPoint {
     init(_ sample: KeptSample, at time: Duration) {
         self.init(Overview(), at: time)
-        (ready, unacknowledged) = (sample.figures[.ready], sample.figures[.unacknowledged])
-        (publish, confirm) = (sample.figures[.publish], sample.figures[.confirm])
-        (deliver, ack, redeliver) = (sample.figures[.deliver], sample.figures[.ack], sample.figures[.redeliver])
+        ready = sample.figures[.ready]
+        unacknowledged = sample.figures[.unacknowledged]
+        publish = sample.figures[.publish]
+        confirm = sample.figures[.confirm]
+        deliver = sample.figures[.deliver]
+        ack = sample.figures[.ack]
+        redeliver = sample.figures[.redeliver]
         let parts = [sample.figures[.returned], sample.figures[.dropped]].compactMap { $0 }
         unroutable = parts.isEmpty ? nil : parts.reduce(0, +)
     }
@@ -14,8 +18,11 @@ extension OverviewPoint {
 extension QueuePoint {
     init(_ sample: KeptSample, at time: Duration) {
         self.init(QueueInfo(vhost: "", name: ""), at: time)
-        (ready, unacknowledged) = (sample.figures[.ready], sample.figures[.unacknowledged])
-        (publish, deliver, ack) = (sample.figures[.publish], sample.figures[.deliver], sample.figures[.ack])
+        ready = sample.figures[.ready]
+        unacknowledged = sample.figures[.unacknowledged]
+        publish = sample.figures[.publish]
+        deliver = sample.figures[.deliver]
+        ack = sample.figures[.ack]
     }
 }
 

@@ -66,7 +66,9 @@ package struct QueuePoint: Hashable, Sendable {
     }
 
     mutating func setRates(_ stats: MessageStats?) {
-        (publish, deliver, ack) = (stats?.publish?.rate, stats?.deliverGet?.rate, stats?.ack?.rate)
+        publish = stats?.publish?.rate
+        deliver = stats?.deliverGet?.rate
+        ack = stats?.ack?.rate
     }
 }
 

@@ -71,7 +71,8 @@ package final class PollingClient: Sendable {
 
     /// Starts a probe with a name, or with nil only ends the running one. Returns after the old probe has ended.
     package func probe(_ probe: (any ConfirmProbing)?, named name: QueueID?) async {
-        let (inbox, origin) = (inbox, origin)
+        let inbox = inbox
+        let origin = origin
         let old = probing.withLock { task in
             let old = task
             old?.cancel()

@@ -142,7 +142,8 @@ extension Page<QueueInfo> {
     fileprivate func recounted(_ request: QueuePageRequest, at endpoint: any Inspecting) async throws(EndpointError)
         -> Self
     {
-        var (plain, page) = (request, self)
+        var plain = request
+        var page = self
         plain.withStatistics = false
         let totals = Dictionary(try await endpoint.queues(plain).items.map { ($0.id, $0) }) { $1 }
         for (place, queue) in items.enumerated() { page.items[place].recount(by: totals[queue.id]) }
@@ -154,8 +155,8 @@ extension QueueInfo {
     /// A quorum queue takes the counts of its row in the list without statistics.
     fileprivate mutating func recount(by own: QueueInfo?) {
         guard self.type == .quorum, let own, own.messages != nil else { return }
-        (self.messages, self.messagesReady, self.messagesUnacknowledged) = (
-            own.messages, own.messagesReady, own.messagesUnacknowledged
-        )
+        self.messages = own.messages
+        self.messagesReady = own.messagesReady
+        self.messagesUnacknowledged = own.messagesUnacknowledged
     }
 }

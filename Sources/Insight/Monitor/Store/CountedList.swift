@@ -19,7 +19,9 @@ struct CountedList: Sendable {
 
     /// Stores new counts. ``arrange(_:_:)`` must follow.
     mutating func store(_ counts: CountedQueues, at now: Duration) {
-        (counted, countedAt, passing) = (counts, now, nil)
+        counted = counts
+        countedAt = now
+        passing = nil
         // order-free: a filter.
         details = details.filter { now - $0.value.readAt < PollingLimits.detailsLifetime }
     }
@@ -27,7 +29,8 @@ struct CountedList: Sendable {
     /// Returns the places of the entries that pass a filter, and adds up their messages.
     private mutating func apply(_ filter: QueueFilter?, to entries: [QueueCounts.Entry]) -> [Int] {
         if let passing, counted?.filter === filter?.text ?? "" { return passing }
-        var (places, budget) = (Array(entries.indices), Pattern.Budget())
+        var places = Array(entries.indices)
+        var budget = Pattern.Budget()
         counted?.filter = filter?.text ?? ""
         counted?.filterError = nil
         if let filter {

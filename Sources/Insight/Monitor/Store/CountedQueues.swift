@@ -72,13 +72,17 @@ extension QueueInfo {
 
     /// Turns such a queue into another one, without allocating.
     mutating func become(_ entry: QueueCounts.Entry) {
-        (self.vhost, self.name) = (entry.id.vhost, entry.id.name)
-        (self.type, self.node, self.consumers) = (entry.type, entry.node, nil)
+        self.vhost = entry.id.vhost
+        self.name = entry.id.name
+        self.type = entry.type
+        self.node = entry.node
+        self.consumers = nil
         setCounts(from: entry)
     }
 
     mutating func setCounts(from entry: QueueCounts.Entry) {
-        (self.messagesReady, self.messagesUnacknowledged) = (entry.ready, entry.unacknowledged)
+        self.messagesReady = entry.ready
+        self.messagesUnacknowledged = entry.unacknowledged
         (self.messages, self.consumers) = (entry.messages, entry.consumers ?? self.consumers)
     }
 

@@ -78,7 +78,8 @@ struct AcksDrill {
                 "the timeout is a broker setting, usually 30 minutes; use the embedded cluster to test it")
         }
         let queue = try await filled("timeout", with: 10)
-        let (consumer, begin) = (try await bench.connect(to: bench.first), ContinuousClock.now)
+        let consumer = try await bench.connect(to: bench.first)
+        let begin = ContinuousClock.now
         try await consumer.consume(queue, prefetch: 10, acks: .byHand)
         try await consumer.wait(for: "the channel to close") { $0.end != nil }
         let waited = ContinuousClock.now - begin

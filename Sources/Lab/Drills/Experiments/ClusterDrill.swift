@@ -42,7 +42,8 @@ struct ClusterDrill {
 
     /// RabbitMQ 3.10 and Warren answer 404 at once for a queue whose node is down. RabbitMQ 4.3 waits for the node first.
     private func answer(about queue: String, at node: DrillNode) async throws -> (isThere: Bool, words: String) {
-        let (client, limit) = (try await bench.connect(to: node), Duration.seconds(5))
+        let client = try await bench.connect(to: node)
+        let limit = Duration.seconds(5)
         do {
             try await client.call(QueueDeclare(queue: queue, passive: true), within: limit)
             return (true, "still had the queue")

@@ -35,7 +35,8 @@ struct ConfirmsDrill {
             try await bench.declareQueue("near", on: bench.first), try await bench.declareQueue("far", on: bench.last),
         ]
         let exchange = try await bench.declareExchange("both", to: queues)
-        let (client, witness) = (try await bench.publisher(at: bench.first), try await bench.connect(to: bench.last))
+        let client = try await bench.publisher(at: bench.first)
+        let witness = try await bench.connect(to: bench.last)
         var (early, waits): (Int, [Duration]) = (0, [])
         for number in 0..<200 {
             let answers = try await client.publishAndWait(
@@ -43,14 +44,14 @@ struct ConfirmsDrill {
             waits += answers.map(\.waited)
             for queue in queues where try await witness.count(queue) <= number { early += 1 }
         }
-        let (transient, persistent) = (waits[..<100].sorted()[50], waits[100...].sorted()[50])
+        let transient = waits[..<100].sorted()[50]
+        let persistent = waits[100...].sorted()[50]
         var outcome = Outcome(
             holds: early == 0,
             "\(early) confirms came before the message was in a queue. The median confirm took \(transient.words) for "
                 + "transient messages and \(persistent.words) for persistent ones.", figures: ["early": early])
-        (outcome.figures["transient_ms"], outcome.figures["persistent_ms"]) = (
-            transient.milliseconds, persistent.milliseconds
-        )
+        outcome.figures["transient_ms"] = transient.milliseconds
+        outcome.figures["persistent_ms"] = persistent.milliseconds
         return outcome
     }
 

@@ -54,7 +54,8 @@ struct DurabilityDrill {
         for node in bench.nodes.reversed() { try await bench.crash(node) }
         try await bench.restartAll()
         var table = DrillReport.Table(["exchange", "queue", "message", "what came back"])
-        var (lost, extra) = (0, 0)
+        var lost = 0
+        var extra = 0
         for one in cases {
             var back = "refused: no transient queues"
             if let names = one.names {
@@ -106,9 +107,8 @@ struct DurabilityDrill {
 
     private func rules() async throws -> Outcome {
         let dead = try await bench.declareQueue("dead", on: bench.first)
-        let (unbound, working) = (
-            try await bench.declareExchange("unbound", to: []), try await bench.declareExchange("dead", to: [dead])
-        )
+        let unbound = try await bench.declareExchange("unbound", to: [])
+        let working = try await bench.declareExchange("dead", to: [dead])
         func expiring(to exchange: String) -> FieldTable {
             ["x-message-ttl": .int32(100), "x-dead-letter-exchange": .string(exchange)]
         }

@@ -59,7 +59,8 @@ struct EndToEndDrill {
             ("delivered twice", ledger.duplicated),
         ]
         var figures = Dictionary(uniqueKeysWithValues: counts.map { ($0.replacing(" ", with: "_"), $1) })
-        (figures["node_crashes"], figures["client_crashes"]) = (crashes.nodes, crashes.publishers + crashes.consumers)
+        figures["node_crashes"] = crashes.nodes
+        figures["client_crashes"] = crashes.publishers + crashes.consumers
         return Outcome(
             holds: ledger.missing == 0,
             "\(told) \(ledger.missing.grouped) lost; the longest time without a confirm was \(ledger.longestPause.words).",

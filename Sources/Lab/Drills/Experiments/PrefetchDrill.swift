@@ -95,7 +95,8 @@ struct PrefetchDrill {
     }
 
     private func memory() async throws -> Outcome {
-        let (count, bytes) = (10_000, 1000)
+        let count = 10_000
+        let bytes = 1000
         var held: [Int] = []
         for prefetch in [100, 0] {
             let queue = try await bench.declareQueue("memory-\(prefetch)", on: bench.first)

@@ -52,7 +52,8 @@ struct TransactionsDrill {
     }
 
     private func commit() async throws -> Outcome {
-        let (queues, client) = (try await queues("commit"), try await transacting(at: bench.first))
+        let queues = try await queues("commit")
+        let client = try await transacting(at: bench.first)
         func counts() async throws -> [Int] {
             var counts: [Int] = []
             for queue in queues { counts.append(try await client.count(queue)) }
@@ -80,7 +81,8 @@ struct TransactionsDrill {
         await client.close()
         _ = try await bench.count(queue, at: bench.first, becoming: 10)
         let left = try await bench.drain(queue, at: bench.first)
-        let (old, new) = (left.count { $0 < 10 }, left.count { $0 >= 10 })
+        let old = left.count { $0 < 10 }
+        let new = left.count { $0 >= 10 }
         return Outcome(
             holds: old == 10 && new == 0,
             "\(new) of the published messages arrived; \(old) of the acknowledged ones were still in the queue.")
@@ -92,11 +94,13 @@ struct TransactionsDrill {
         let full = try await bench.declareQueue("full", on: bench.first, FieldTable.classic.with(limit))
         let client = try await transacting(at: bench.first)
         for queue in [free, full] { client.publish(0..<10, to: .queue(queue)) }
-        var (answer, expected) = ("succeeded", 10)
+        var answer = "succeeded"
+        var expected = 10
         do {
             try await client.call(TxCommit())
         } catch ClientError.refused(let code, let text) {
-            (answer, expected) = ("failed with \(code) \(text)", 0)
+            answer = "failed with \(code) \(text)"
+            expected = 0
         }
         let counts = [
             try await bench.count(free, at: bench.first) ?? 0, try await bench.count(full, at: bench.first) ?? 0,
@@ -121,13 +125,16 @@ struct TransactionsDrill {
 
     private func crash() async throws -> Outcome {
         let queues = try await queues("crash")
-        var (whole, none, total) = (0, 0, 0)
+        var whole = 0
+        var none = 0
+        var total = 0
         for round in 1...Self.crashes {
             let committed = try await commitUntilCrash(queues)
             total += committed
             try await bench.restartAll()
             let found = try await contents(of: queues)
-            let (sure, open) = (0..<committed * Self.size, committed * Self.size..<(committed + 1) * Self.size)
+            let sure = 0..<committed * Self.size
+            let open = committed * Self.size..<(committed + 1) * Self.size
             let lost = found.reduce(0) { $0 + sure.count - $1.count(where: sure.contains) }
             guard lost == 0 else {
                 return Outcome(
@@ -191,16 +198,17 @@ struct TransactionsDrill {
     private func rates() async throws -> Outcome {
         let best = try await bench.asynchronousRate()
         var table = DrillReport.Table(["size", "tx msg/s", "batch msg/s", "batch/tx", "async/tx"])
-        var (figures, first) = (["asynchronous_per_second": best.whole], "")
+        var figures = ["asynchronous_per_second": best.whole]
+        var first = ""
         for size in [1, 10, 100, 1000] {
             let committed = try await bench.rate { $0.transactionSize = size }
             let confirmed = try await bench.rate(confirmingBatchesOf: size)
-            let (same, worst) = ("\((confirmed / committed).rough)×", "\((best / committed).rough)×")
+            let same = "\((confirmed / committed).rough)×"
+            let worst = "\((best / committed).rough)×"
             table.rows.append([size.grouped, committed.whole.grouped, confirmed.whole.grouped, same, worst])
             table.bars.append(committed)
-            (figures["tx_\(size)_per_second"], figures["confirms_\(size)_per_second"]) = (
-                committed.whole, confirmed.whole
-            )
+            figures["tx_\(size)_per_second"] = committed.whole
+            figures["confirms_\(size)_per_second"] = confirmed.whole
             if size == 1 { first = "\(worst) slower than asynchronous confirms (\(best.whole.grouped)/s), and \(same)" }
         }
         return Outcome(

@@ -117,7 +117,8 @@ private final class ProbeRun: Sendable {
 
     init(_ ledger: ProbeLedger, queues: [String], now: @escaping @Sendable () -> Double) {
         self.ledger = Mutex(ledger)
-        (self.queues, self.now) = (queues, now)
+        self.queues = queues
+        self.now = now
     }
 
     func reading() -> ProbeReading { ledger.withLock { $0.reading(at: now()) } }
@@ -179,7 +180,8 @@ private final class ProbeRun: Sendable {
     }
 
     private func publish(on connection: ClientConnection, _ route: ProbeLedger.Route) async -> ClientError? {
-        let (queue, tally) = (queues[route.queue], Tally())
+        let queue = queues[route.queue]
+        let tally = Tally()
         let channel: ClientChannel
         do {
             channel = try await connection.openChannel()

@@ -42,7 +42,8 @@ struct ProbeLedger: Sendable {
 
     init(_ name: QueueID, nodes: [String], queues: [String], at now: Double) {
         totals = ProbeReading(name, at: now)
-        (totals.nodes, totals.queues) = (nodes.map { .init(name: $0) }, queues.map { .init(name: $0) })
+        totals.nodes = nodes.map { .init(name: $0) }
+        totals.queues = queues.map { .init(name: $0) }
         self.queues = queues.map { _ in Track(last: now) }
         routes = [[Track]](repeating: self.queues, count: nodes.count)
     }

@@ -74,7 +74,8 @@ final class DrillClient: Sendable {
 
     init(_ node: DrillNode) async throws {
         let connection = try await ClientConnection.open(node.uri)
-        (self.node, self.connection) = (node, connection)
+        self.node = node
+        self.connection = connection
         channel = try await Self.limited(connection, to: Self.replyLimit) { try await connection.openChannel() }
         channel.onLoop { [weak self] channel in
             channel.onConfirm = { [weak self] tag, multiple, isAck in self?.settle(tag, multiple, isAck) }

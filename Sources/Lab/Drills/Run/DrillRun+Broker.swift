@@ -43,7 +43,8 @@ extension DrillRun {
         for what: String, within limit: Duration = DrillRun.patience, _ look: () async throws -> Value?
     ) async throws -> Value {
         let deadline = ContinuousClock.now + limit
-        var (reason, pause) = ("", Duration.milliseconds(5))
+        var reason = ""
+        var pause = Duration.milliseconds(5)
         repeat {
             do {
                 if let value = try await look() { return value }

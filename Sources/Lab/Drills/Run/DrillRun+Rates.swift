@@ -7,7 +7,9 @@ extension DrillRun {
     /// need not write a message that is acknowledged at once.
     func rate(_ change: (inout LoadPlan) -> Void) async throws -> Double {
         var plan = LoadPlan()
-        (plan.consumers, plan.isPersistent, plan.queueType) = (0, true, "classic")
+        plan.consumers = 0
+        plan.isPersistent = true
+        plan.queueType = "classic"
         plan.seconds = options.measuring / .seconds(1)
         change(&plan)
         var generator = LoadGenerator(uri: first.uri, plan: plan)
@@ -18,7 +20,10 @@ extension DrillRun {
 
     /// The same with confirms: the publisher waits for all of a batch.
     func rate(confirmingBatchesOf size: Int) async throws -> Double {
-        try await rate { ($0.confirmWindow, $0.confirmsInBatches) = (size, true) }
+        try await rate {
+            $0.confirmWindow = size
+            $0.confirmsInBatches = true
+        }
     }
 
     /// The same with confirms that arrive while the publisher goes on, with up to ``asynchronousWindow`` outstanding.

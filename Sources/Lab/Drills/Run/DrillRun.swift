@@ -30,7 +30,9 @@ struct Outcome {
     var table: DrillReport.Table?
 
     init(holds: Bool, _ saw: String, figures: [String: Int] = [:], table: DrillReport.Table? = nil) {
-        (verdict, self.saw, self.table) = (holds ? .holds : .fails, saw, table)
+        verdict = holds ? .holds : .fails
+        self.saw = saw
+        self.table = table
         self.figures = figures.mapValues(Double.init)
     }
 
@@ -79,7 +81,9 @@ final class DrillRun: Sendable {
         _ drill: Drill, on target: DrillTarget, options: DrillOptions,
         progress: @escaping @Sendable (DrillReport) -> Void
     ) {
-        (self.target, self.options, self.progress) = (target, options, progress)
+        self.target = target
+        self.options = options
+        self.progress = progress
         state = Mutex(State(report: DrillReport(drill), random: SplitMix64(seed: options.seed)))
     }
 
@@ -115,9 +119,11 @@ final class DrillRun: Sendable {
         }
         change { [outcome] report in
             let last = report.checks.count - 1
-            (report.checks[last].verdict, report.checks[last].saw) = (outcome.verdict, outcome.saw)
+            report.checks[last].verdict = outcome.verdict
+            report.checks[last].saw = outcome.saw
             if outcome.verdict == .skipped { report.checks[last].did = "" }
-            (report.checks[last].figures, report.checks[last].table) = (outcome.figures, outcome.table)
+            report.checks[last].figures = outcome.figures
+            report.checks[last].table = outcome.table
         }
         await closeClients()
     }

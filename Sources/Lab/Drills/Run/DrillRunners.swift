@@ -47,7 +47,9 @@ package struct BrokerDrills: DrillRunning {
     let addresses: ProvenAddresses
 
     package init(management: [DrillTarget.Endpoint], vhost: String? = nil, addresses: @escaping ProvenAddresses) {
-        (self.management, self.vhost, self.addresses) = (management, vhost, addresses)
+        self.management = management
+        self.vhost = vhost
+        self.addresses = addresses
     }
 
     package func run(_ drill: Drill, progress: @escaping @Sendable (DrillReport) -> Void) async -> DrillReport {

@@ -60,7 +60,8 @@ final class Traffic: Sendable {
 
     /// Traffic for a queue, directly or through an exchange.
     init(_ bench: DrillRun, queue: String, exchange: String = "") {
-        (self.bench, self.queue) = (bench, queue)
+        self.bench = bench
+        self.queue = queue
         route = DrillClient.Route(exchange: exchange, key: queue)
     }
 
@@ -105,11 +106,15 @@ final class Traffic: Sendable {
 
     /// Deliveries that a crashed client held come back a moment later, so the last reading of the queue could miss them.
     private func waitWhileDelivering() async throws {
-        var (before, since) = (-1, ContinuousClock.now)
+        var before = -1
+        var since = ContinuousClock.now
         while .now - since < DrillRun.patience / 2 {
             let (delivered, sent) = state.withLock { ($0.delivered, $0.sent) }
             if delivered == sent { return }
-            if delivered != before { (before, since) = (delivered, .now) }
+            if delivered != before {
+                before = delivered
+                since = .now
+            }
             try await Task.sleep(for: .milliseconds(20))
         }
     }

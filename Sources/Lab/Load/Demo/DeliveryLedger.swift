@@ -105,7 +105,8 @@ struct DeliveryLedger: Sendable {
 
     private mutating func receiveLate(_ number: UInt64, isRedelivered: Bool) {
         // Binary search: when a queue is available again after a while, very many messages arrive late.
-        var (low, high) = (0, strays.count)
+        var low = 0
+        var high = strays.count
         while low < high {
             let middle = (low + high) / 2
             if strays[offset: middle].number < number { low = middle + 1 } else { high = middle }

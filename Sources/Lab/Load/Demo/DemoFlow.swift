@@ -105,7 +105,10 @@ struct DemoService: Sendable {
     /// Index of the node that it prefers.
     let node: Int
 
-    init(_ name: String, node: Int) { (self.name, self.node) = (name, node) }
+    init(_ name: String, node: Int) {
+        self.name = name
+        self.node = node
+    }
 }
 
 /// How the rate of a flow changes with time. Periods are in seconds.

@@ -174,13 +174,17 @@ struct DemoPublisher: Sendable {
 struct DemoPace {
     private let perSecond: Double
     private let rhythm: DemoRhythm
-    private var (owed, seconds) = (0.0, 0.0)
+    private var owed = 0.0
+    private var seconds = 0.0
     private var last: UInt64?
 
     /// A delayed publisher catches up on at most this much time, milliseconds.
     private static let arrears = 3 * (DemoBeat.calm / .milliseconds(1))
 
-    init(perSecond: Double, _ rhythm: DemoRhythm = .steady) { (self.perSecond, self.rhythm) = (perSecond, rhythm) }
+    init(perSecond: Double, _ rhythm: DemoRhythm = .steady) {
+        self.perSecond = perSecond
+        self.rhythm = rhythm
+    }
 
     /// `now` is in milliseconds. The time since the last call counts `slowdown` times less.
     mutating func due(at now: UInt64, slowdown: Int) -> Int {

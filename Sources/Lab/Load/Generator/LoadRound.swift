@@ -40,7 +40,8 @@ struct LoadRound {
             try checkFailures()
         }
         let stopped = DispatchTime.now().uptimeNanoseconds
-        let (publishedInTime, consumedInTime) = (published, consumed)
+        let publishedInTime = published
+        let consumedInTime = consumed
         for publisher in publishers { await publisher.stop() }
         for consumer in consumers { consumer.liftRate() }
         try await drained { progress(meter.look(.draining, published: published, consumed: consumed)) }
@@ -78,7 +79,8 @@ struct LoadRound {
         while true {
             // Read `published` last, so that it is never lower than the confirmed and consumed messages.
             let settled = publishers.reduce(0) { $0 + $1.confirmed + $1.refused }
-            let (consumed, published) = (consumed, published)
+            let consumed = consumed
+            let published = published
             let isConfirmed = (plan.confirmWindow == 0 && plan.transactionSize == 0) || settled == published
             if isConfirmed, plan.consumers == 0 || consumed == published { return }
             if plan.consumers > 0, consumed > published {

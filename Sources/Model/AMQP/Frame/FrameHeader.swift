@@ -22,7 +22,9 @@ public struct FrameHeader: Hashable, Sendable {
         guard bytes.count >= FrameHeader.byteCount, let type = reader.uint8(), let channel = reader.uint16(.big),
             let size = reader.uint32(.big)
         else { return nil }
-        (self.type, self.channel, self.size) = (type, channel, size)
+        self.type = type
+        self.channel = channel
+        self.size = size
     }
 }
 

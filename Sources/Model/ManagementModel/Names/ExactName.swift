@@ -16,14 +16,16 @@ package struct ExactName: Hashable, Comparable, Sendable, ExpressibleByStringLit
 
     /// Whether the bytes are the same.
     package static func == (left: ExactName, right: ExactName) -> Bool {
-        var (left, right) = (left.wrappedValue, right.wrappedValue)
+        var left = left.wrappedValue
+        var right = right.wrappedValue
         // Routing compares names for each message, and a string's own view of its bytes is slower.
         return left.withUTF8 { left in right.withUTF8 { left.count == $0.count && left.elementsEqual($0) } }
     }
 
     /// In the order of strings. The bytes decide between two names that look alike.
     package static func < (left: ExactName, right: ExactName) -> Bool {
-        let (left, right) = (left.wrappedValue, right.wrappedValue)
+        let left = left.wrappedValue
+        let right = right.wrappedValue
         return left < right || left == right && left.utf8.lexicographicallyPrecedes(right.utf8)
     }
 

@@ -18,7 +18,8 @@ package struct NameExpression: Sendable {
     /// The items whose names match.
     /// - Throws: ``EndpointError/refused(_:reason:)`` if the expression reaches the limit of matching.
     package func filter<Item>(_ items: [Item], name: (Item) -> String) throws(EndpointError) -> [Item] {
-        var (budget, matching) = (Pattern.Budget(), [Item]())
+        var budget = Pattern.Budget()
+        var matching = [Item]()
         do throws(Pattern.LimitReached) {
             for item in items where try pattern.matches(name(item), budget: &budget) { matching.append(item) }
         } catch {

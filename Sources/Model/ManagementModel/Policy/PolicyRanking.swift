@@ -7,7 +7,10 @@ package struct PolicyRank: Comparable, Sendable {
     let priority: Int
 
     /// Names are compared by their bytes.
-    package init(name: String, priority: Int) { (self.name, self.priority) = (name, priority) }
+    package init(name: String, priority: Int) {
+        self.name = name
+        self.priority = priority
+    }
 
     /// Whether the left policy wins.
     package static func < (left: PolicyRank, right: PolicyRank) -> Bool {
@@ -36,7 +39,8 @@ package struct PolicyRanking<Value> {
 
     /// With `skipsByPrefix`, a name that lacks the letters behind a pattern's `^` is not matched and costs no steps.
     package init(_ table: PolicyTable, skipsByPrefix: Bool = false) {
-        (self.table, self.skipsByPrefix) = (table, skipsByPrefix)
+        self.table = table
+        self.skipsByPrefix = skipsByPrefix
     }
 
     /// The number of policies.

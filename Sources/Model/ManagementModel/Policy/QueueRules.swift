@@ -32,7 +32,9 @@ package struct QueueRules: Hashable, Sendable {
 
     /// `policy` has the settings of the policy and the operator policy together.
     package init(type: QueueType?, arguments: [String: JSONValue], policy: [String: JSONValue]) {
-        (self.type, self.arguments, self.policy) = (type, arguments, policy)
+        self.type = type
+        self.arguments = arguments
+        self.policy = policy
         hasQueueSettings = type != "stream" && !(policy.isEmpty && arguments.keys.allSatisfy { $0 == "x-queue-type" })
     }
 

@@ -8,8 +8,10 @@ package struct ClientIdentity: Hashable, Sendable {
     package let host: String?
 
     package init(_ connection: ConnectionInfo) {
-        (self.connection, name) = (connection.name, connection.client.given ?? connection.client.product)
-        (user, host) = (connection.user, connection.peerHost)
+        self.connection = connection.name
+        name = connection.client.given ?? connection.client.product
+        user = connection.user
+        host = connection.peerHost
     }
 
     /// The client of a channel. Nil if the broker does not know its connection yet.
@@ -23,7 +25,10 @@ package struct ClientIdentity: Hashable, Sendable {
     }
 
     private init(_ connection: String, of channel: ChannelDetails) {
-        (self.connection, name, user, host) = (connection, nil, channel.user, channel.peerHost)
+        self.connection = connection
+        name = nil
+        user = channel.user
+        host = channel.peerHost
     }
 
     /// "billing (user app on 10.0.0.5, connection 10.0.0.5:41234 -> 10.0.0.1:5672)".

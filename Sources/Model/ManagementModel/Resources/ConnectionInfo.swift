@@ -100,7 +100,10 @@ package struct ConnectionInfo: Hashable, Sendable, Codable {
         sendPending = container.count(.sendPending)
         clientProperties = container.table(.clientProperties)
         // MQTT has neither channels nor frames. In AMQP a 0 means no limit.
-        if isMQTT { (channelMax, frameMax) = (nil, nil) }
+        if isMQTT {
+            channelMax = nil
+            frameMax = nil
+        }
         let counters = try decoder.container(keyedBy: FieldName.self)
         received = counters.measured("recv_oct")
         sent = counters.measured("send_oct")

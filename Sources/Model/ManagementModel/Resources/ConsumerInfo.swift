@@ -59,7 +59,8 @@ extension ConsumerInfo {
     package func corrected(activeTag: String?) -> ConsumerInfo {
         guard isSingleActive, let activeTag, activeTag != consumerTag else { return self }
         var waiting = self
-        (waiting.active, waiting.activityStatus) = (false, "waiting")
+        waiting.active = false
+        waiting.activityStatus = "waiting"
         return waiting
     }
 }

@@ -99,7 +99,10 @@ package struct NodeInfo: Hashable, Sendable, Codable {
         socketsUsed = container.count(.socketsUsed)
         socketsTotal = container.count(.socketsTotal)
         // RabbitMQ 4 no longer counts sockets, and writes 0 for both.
-        if socketsUsed == 0, socketsTotal == 0 { (socketsUsed, socketsTotal) = (nil, nil) }
+        if socketsUsed == 0, socketsTotal == 0 {
+            socketsUsed = nil
+            socketsTotal = nil
+        }
         processID = container.text(.processID)
         runQueue = container.count(.runQueue)
         processors = container.count(.processors)

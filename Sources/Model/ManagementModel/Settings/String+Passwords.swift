@@ -22,7 +22,8 @@ extension String {
 
     /// The password of a private key is in the query of a URI (RabbitMQ, "URI Query Parameters").
     private var hidingSecretValues: String {
-        var (shown, rest) = ("", self[...])
+        var shown = ""
+        var rest = self[...]
         while let sign = rest.firstIndex(of: "=") {
             let name = rest[..<sign].reversed().prefix { $0.isLetter || $0.isNumber || $0 == "_" || $0 == "-" }
             shown += rest[...sign]

@@ -107,7 +107,8 @@ package struct ConversionPlan: Sendable {
             guard let record = try? JSONDecoder().decode(Record.self, from: Data(text.utf8)) else {
                 throw .conversion("the queue \(temporary.name) exists, and does not belong to a conversion")
             }
-            (self.record, stage) = (record, .interrupted)
+            self.record = record
+            stage = .interrupted
             hasAllowedReaddressing = temporary.arguments[Self.readdressingArgument] == true
             details = ["Finishes the interrupted conversion of \(name), or rolls it back if it cannot be finished."]
             warnings = [ConversionResult.duplicates.capitalizedFirst + ".", declarationAdvice]
@@ -129,7 +130,8 @@ package struct ConversionPlan: Sendable {
             throw .conversion("\(broker.productTitle) has no quorum queues")
         }
         guard queue.type != .quorum else {
-            (stage, details) = (.done, ["\(name) is already a quorum queue."])
+            stage = .done
+            details = ["\(name) is already a quorum queue."]
             return
         }
         let index = PolicyIndex(policies, on: broker)
@@ -200,7 +202,8 @@ package struct ConversionPlan: Sendable {
         of queue: QueueInfo, _ policies: [PolicyInfo], _ index: PolicyIndex, liftsLimit: Bool,
         on broker: EndpointCapabilities
     ) throws(EndpointError) -> String? {
-        let (old, next) = (index.matching(queue.id, .classicQueue), index.matching(queue.id, .quorumQueue))
+        let old = index.matching(queue.id, .classicQueue)
+        let next = index.matching(queue.id, .quorumQueue)
         func ofQueues(_ policy: PolicyInfo?) -> [String: JSONValue] {
             (policy?.definition ?? [:]).filter { $0.key != "alternate-exchange" }
         }
@@ -254,9 +257,8 @@ package struct ConversionPlan: Sendable {
         var converted = queue
         (converted.type, converted.arguments) = (.quorum, record.quorum.arguments)
         let definition = policies.choice(for: converted).definition
-        let (old, new) = (
-            QueueRules(queue), QueueRules(type: .quorum, arguments: converted.arguments, policy: definition)
-        )
+        let old = QueueRules(queue)
+        let new = QueueRules(type: .quorum, arguments: converted.arguments, policy: definition)
         converted.effectivePolicyDefinition = definition
         capacity = QueueBehaviour(converted, on: broker).capacity
 

@@ -231,7 +231,8 @@ extension OneAtATime {
         @Test("the timeline has the confirms of a queue since it is watched, and keeps them while others join")
         func watchedLate() async throws {
             try await withCluster { cluster in
-                let (old, new) = (QueueID(vhost: "/", name: "old"), QueueID(vhost: "/", name: "new"))
+                let old = QueueID(vhost: "/", name: "old")
+                let new = QueueID(vhost: "/", name: "new")
                 try await cluster.endpoint.watch([old])
                 for name in ["old", "new"] { try await cluster.fill(name, with: 50, on: 1) }
                 let before = try await cluster.endpoint.timeline(seconds: 30).now
@@ -248,7 +249,8 @@ extension OneAtATime {
         func notLost() async throws {
             try await withCluster { cluster in
                 try await cluster.fill("wide", with: 1, on: 2, type: "quorum")
-                let (id, names) = (QueueID(vhost: "/", name: "wide"), cluster.names)
+                let id = QueueID(vhost: "/", name: "wide")
+                let names = cluster.names
                 try await cluster.endpoint.watch([id])
                 let leader = try await eventually("a leader") {
                     try await cluster.endpoint.queue(vhost: id.vhost, name: id.name).leader

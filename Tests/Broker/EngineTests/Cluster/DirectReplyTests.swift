@@ -15,14 +15,17 @@ struct DirectReplyTests {
         let cluster = try TestCluster()
         #expect(cluster.settle())
         #expect(cluster.ask(try cluster.client(3), QueueDeclare(queue: "requests")) == "queue.declare-ok")
-        let (client, server) = (try cluster.client(1), try cluster.client(2))
+        let client = try cluster.client(1)
+        let server = try cluster.client(2)
         #expect(cluster.ask(server, BasicConsume(queue: "requests", noAck: true)) == "basic.consume-ok")
         #expect(cluster.ask(client, BasicConsume(queue: DirectReplyTo.name, noAck: true)) == "basic.consume-ok")
         client.publish("request", key: "requests", BasicProperties(replyTo: DirectReplyTo.name), 1)
         #expect(cluster.run { server.bodies == ["request"] })
         let headers = server.frames.compactMap { if case .header(_, let header) = $0 { header } else { nil } }
         address = try #require(headers.first?.properties.replyTo)
-        (self.cluster, self.client, self.server) = (cluster, client, server)
+        self.cluster = cluster
+        self.client = client
+        self.server = server
     }
 
     @Test("replies reach the client from another node, in order, and change no metadata")

@@ -255,7 +255,8 @@ struct MetadataTests {
     func exclusiveNameIsFree() throws {
         let cluster = try TestCluster()
         let leader = try #require(cluster.leader)
-        let (owner, other) = (try cluster.client(leader), try cluster.client(leader % 3 + 1))
+        let owner = try cluster.client(leader)
+        let other = try cluster.client(leader % 3 + 1)
         #expect(cluster.ask(owner, QueueDeclare(queue: "own", exclusive: true)) == "queue.declare-ok")
         #expect(cluster.converge())
         cluster.delay(leader, to: leader % 3 + 1, 100)

@@ -63,7 +63,8 @@ private final class RandomCluster {
         switch random.next() % 10 {
         case 0..<4:
             lastQueue += 1
-            let (fresh, isDurable) = ("q\(lastQueue)", random.next() % 3 != 0)
+            let fresh = "q\(lastQueue)"
+            let isDurable = random.next() % 3 != 0
             send(number, QueueDeclare(queue: fresh, durable: isDurable), "queue.declare-ok") { [unowned self] in
                 if isDurable { declared.insert(fresh) }
             }

@@ -67,7 +67,8 @@ final class TestCluster {
         nodes: Int = 3, snapshotEntries: Int = 4096, snapshotSliceBytes: Int = 1 << 19, warmBytes: Int? = nil,
         memoryLimit: Int = 1 << 30, maxSlice: Int = .max
     ) throws {
-        (self.snapshotEntries, self.snapshotSliceBytes) = (snapshotEntries, snapshotSliceBytes)
+        self.snapshotEntries = snapshotEntries
+        self.snapshotSliceBytes = snapshotSliceBytes
         self.warmBytes = warmBytes
         self.memoryLimit = memoryLimit
         self.maxSlice = maxSlice
@@ -104,7 +105,10 @@ final class TestCluster {
             transport: member)
         cluster.recorder = recorders[number - 1]
         cluster.snapshotEntries = snapshotEntries
-        let (sliceBytes, warmBytes, memoryLimit, maxSlice) = (snapshotSliceBytes, warmBytes, memoryLimit, maxSlice)
+        let sliceBytes = snapshotSliceBytes
+        let warmBytes = warmBytes
+        let memoryLimit = memoryLimit
+        let maxSlice = maxSlice
         let (node, found) = try member.disk.start(salvages: salvages, isGone: isGone, now: now) {
             $0.cluster = cluster
             $0.snapshotSliceBytes = sliceBytes
@@ -114,7 +118,8 @@ final class TestCluster {
             $0.name = cluster.names[number - 1]
             $0.seed = UInt64(number)
         }
-        (member.node, member.found) = (node, found)
+        member.node = node
+        member.found = found
         member.node?.plantedFault = fault
         for other in members where other.number != member.number && other.node != nil && isLinked(member, other) {
             open(member, other)
@@ -158,7 +163,8 @@ final class TestCluster {
 
     func cut(_ one: Int, _ other: Int) {
         guard cuts.insert([one, other].map { UInt32($0) }.sorted()).inserted else { return }
-        let (left, right) = (members[one - 1], members[other - 1])
+        let left = members[one - 1]
+        let right = members[other - 1]
         let ends = [left.number, right.number]
         parcels.removeAll { ends.contains($0.from) && ends.contains($0.to) }
         left.node?.linkReset(right.number, now: now)

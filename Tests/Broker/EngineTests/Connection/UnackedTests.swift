@@ -61,7 +61,8 @@ struct UnackedTests {
                 }
             }
             guard round % 50 == 0 else { continue }
-            let (count, oldest) = (unacked.count, unacked.oldest?.tag)
+            let count = unacked.count
+            let oldest = unacked.oldest?.tag
             #expect(count == model.count && oldest == model.keys.min(), "seed \(seed)")
             let limit = random.next() % (last + 1)
             let firstHeld = unacked.firstHeld(upTo: limit)
@@ -84,7 +85,8 @@ struct UnackedTests {
             unacked.append(delivery(tag))
             _ = unacked.settle(tag)
         }
-        let (bytes, count) = (unacked.residentBytes, unacked.count)
+        let bytes = unacked.residentBytes
+        let count = unacked.count
         #expect(count == 1)
         #expect(bytes < 200_000)
     }

@@ -55,7 +55,8 @@ struct MirrorContentsTests {
             #expect(queue.readyCount == 1)
             return try #require(times.min())
         }
-        let (whole, gaps) = (try time(every: 1), try time(every: 2))
+        let whole = try time(every: 1)
+        let gaps = try time(every: 2)
         #expect(gaps < whole * 20, "without gaps \(whole), with gaps \(gaps)")
     }
 
@@ -66,7 +67,8 @@ struct MirrorContentsTests {
         let client = try cluster.client(1)
         #expect(cluster.ask(client, QueueDeclare(queue: "m", durable: true)) == "queue.declare-ok")
         cluster.run(50)
-        let (node, queue) = (try cluster.node(1), try cluster.queue("m", on: 1))
+        let node = try cluster.node(1)
+        let queue = try cluster.queue("m", on: 1)
         let before = node.store.memory.liveBytes
         client.publish(1, as: "cold")
         cluster.run(200)
@@ -157,7 +159,8 @@ struct MirrorContentsTests {
         // Not the leader of the metadata: a mirror then gets messages and the deletion in one tick.
         let home = cluster.leader == 1 ? 2 : 1
         try cluster.mirror(["ha-mode": .string("all")])
-        let (publisher, client) = (try cluster.client(home), try cluster.client(home))
+        let publisher = try cluster.client(home)
+        let client = try cluster.client(home)
         #expect(cluster.ask(client, QueueDeclare(queue: "m", durable: true)) == "queue.declare-ok")
         #expect(cluster.settle())
         client.send(QueueDelete(queue: "m"), 1)

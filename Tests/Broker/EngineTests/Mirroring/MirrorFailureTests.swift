@@ -236,7 +236,8 @@ struct MirrorFailureTests {
         let cluster = try TestCluster()
         let metadata = try #require(cluster.leader)
         let others = cluster.numbers.filter { $0 != metadata }
-        let (leader, mirror) = (others[0], others[1])
+        let leader = others[0]
+        let mirror = others[1]
         try cluster.mirror(on: [leader, mirror])
         #expect(cluster.converge())
         cluster.cut(metadata, mirror)
@@ -271,7 +272,8 @@ struct MirrorFailureTests {
     func backWithoutData() throws {
         let cluster = try TestCluster(nodes: 5)
         let others = cluster.numbers.filter { $0 != cluster.leader }
-        let (leader, mirror) = (others[0], others[1])
+        let leader = others[0]
+        let mirror = others[1]
         try cluster.mirror(on: [leader, mirror])
         let client = try cluster.client(leader)
         #expect(cluster.ask(client, QueueDeclare(queue: "m", durable: true)) == "queue.declare-ok")
@@ -367,7 +369,8 @@ struct MirrorFailureTests {
         "a leader that is alone with its node hears that it does not lead any more, and serves nobody with what it has")
     func deposed() throws {
         let cluster = try TestCluster.mirroring()
-        let (local, far) = (try cluster.client(1), try cluster.client(3))
+        let local = try cluster.client(1)
+        let far = try cluster.client(3)
         for client in [local, far] {
             #expect(cluster.ask(client, BasicQos(prefetchCount: 1)) == "basic.qos-ok")
             #expect(cluster.ask(client, BasicConsume(queue: "m", consumerTag: "c")) == "basic.consume-ok")

@@ -176,7 +176,8 @@ struct MirrorMoveTests {
         let cluster = try TestCluster()
         let old = try #require(cluster.leader)
         let others = cluster.numbers.filter { $0 != old }
-        let (next, mirror) = (others[0], others[1])
+        let next = others[0]
+        let mirror = others[1]
         try cluster.mirror(["ha-mode": .string("all")])
         #expect(cluster.ask(try cluster.client(old), QueueDeclare(queue: "m", durable: true)) == "queue.declare-ok")
         #expect(cluster.settle())

@@ -78,7 +78,9 @@ struct MirrorRestartTests {
         let cluster = try TestCluster(nodes: 7)
         let metadata = try #require(cluster.leader)
         let others = cluster.numbers.filter { $0 != metadata }
-        let (empty, whole, leader) = (others[0], others[1], others[2])
+        let empty = others[0]
+        let whole = others[1]
+        let leader = others[2]
         try cluster.mirror(on: [empty, whole, leader])
         let client = try cluster.client(leader)
         #expect(cluster.ask(client, QueueDeclare(queue: "m", durable: true)) == "queue.declare-ok")

@@ -10,7 +10,8 @@ struct MirrorTransactionTests {
         let cluster = try TestCluster()
         let next = try #require(cluster.leader)
         let others = cluster.numbers.filter { $0 != next }
-        let (old, far) = (others[0], others[1])
+        let old = others[0]
+        let far = others[1]
         try cluster.mirror(["ha-mode": .string("all")])
         #expect(cluster.ask(try cluster.client(old), QueueDeclare(queue: "m", durable: true)) == "queue.declare-ok")
         #expect(cluster.settle())
@@ -31,7 +32,8 @@ struct MirrorTransactionTests {
         let cluster = try TestCluster()
         let old = try #require(cluster.leader)
         let others = cluster.numbers.filter { $0 != old }
-        let (next, far) = (others[0], others[1])
+        let next = others[0]
+        let far = others[1]
         try cluster.mirror(["ha-mode": .string("all")])
         #expect(cluster.ask(try cluster.client(old), QueueDeclare(queue: "m", durable: true)) == "queue.declare-ok")
         #expect(cluster.settle())

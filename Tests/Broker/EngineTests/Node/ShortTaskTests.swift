@@ -52,7 +52,8 @@ struct ShortTaskTests {
         }
         client.publish([1], to: "q\(Limits.countedPerSlice)", 1)
         client.tick()
-        var (queues, census) = (node.topology.queues, QueueMemoryScan())
+        var queues = node.topology.queues
+        var census = QueueMemoryScan()
         census.begin(queues)
         #expect(census.proceed(queues) == false)
         for queue in queues.all.dropLast() { queues.remove(queue) }

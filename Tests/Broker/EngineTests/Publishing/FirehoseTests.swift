@@ -15,7 +15,8 @@ struct FirehoseTests {
         let cluster = try TestCluster()
         #expect(cluster.settle())
         try cluster.change(1, .setSetting(.tracing(vhost: "/")))
-        let (client, tap) = (try cluster.client(1), try cluster.client(3))
+        let client = try cluster.client(1)
+        let tap = try cluster.client(3)
         let arguments: FieldTable = ["x-queue-type": .string(type)]
         for (name, owner) in [("m", try cluster.client(2)), ("tap", tap)] {
             #expect(
@@ -34,9 +35,11 @@ struct FirehoseTests {
     @Test("the copy of a delivery has the whole of a large body that had left memory")
     func largeBody() throws {
         let disk = CrashingDisk()
-        (disk.warmBytes, disk.delaysReads) = (0, true)
+        disk.warmBytes = 0
+        disk.delaysReads = true
         let node = try disk.start().node
-        let (client, tap) = (try WireClient(node, opening: [1]), try WireClient(node, opening: [1]))
+        let client = try WireClient(node, opening: [1])
+        let tap = try WireClient(node, opening: [1])
         let body = String(repeating: "x", count: 3 * Limits.chunkBytes)
         client.send(QueueDeclare(queue: "q", durable: true), 1)
         client.publish(body, to: "", key: "q", persistent: true, 1)

@@ -15,7 +15,9 @@ struct BlindCopyTests {
     func cluster(type: String, isTransaction: Bool) throws {
         let cluster = try TestCluster()
         #expect(cluster.settle())
-        let (publisher, owner, consumer) = (try cluster.client(1), try cluster.client(2), try cluster.client(3))
+        let publisher = try cluster.client(1)
+        let owner = try cluster.client(2)
+        let consumer = try cluster.client(3)
         var arguments = arguments
         arguments["x-queue-type"] = .string(type)
         #expect(cluster.ask(owner, QueueDeclare(queue: "m", durable: true, arguments: arguments)) == "queue.declare-ok")

@@ -379,7 +379,10 @@ struct DeadLetter {
         for frame in frames {
             switch frame {
             case .method(_, .basicGetOK(let got)):
-                (tag, exchange, key, isRedelivered) = (got.deliveryTag, got.exchange, got.routingKey, got.redelivered)
+                tag = got.deliveryTag
+                exchange = got.exchange
+                key = got.routingKey
+                isRedelivered = got.redelivered
                 isThere = true
             case .header(_, let header): properties = header.properties
             case .body(_, let bytes): body += String(decoding: bytes, as: UTF8.self)

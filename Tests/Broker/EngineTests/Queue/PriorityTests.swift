@@ -26,7 +26,8 @@ struct PriorityTests {
 
     @Test("a backlog of all priorities leaves memory, and is read back once and in order", arguments: [true, false])
     func backlog(isPersistent: Bool) throws {
-        (disk.segmentBytes, disk.warmBytes) = (50_000, 0)
+        disk.segmentBytes = 50_000
+        disk.warmBytes = 0
         let client = try client()
         for start in stride(from: 1, to: 3_000, by: 500) {
             client.publish(numbers: start...start + 499, to: "q", isPersistent: isPersistent)

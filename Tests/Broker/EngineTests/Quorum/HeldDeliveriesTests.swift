@@ -26,7 +26,8 @@ struct HeldDeliveriesTests {
             }
             let first = random.next() % (next + 10)
             let last = first + random.next() % (random.next() % 4 == 0 ? next : 400)
-            var (from, taken) = (first, [UInt64]())
+            var from = first
+            var taken = [UInt64]()
             while let entry = held.popFirst(from: &from, through: last) { taken.append(UInt64(entry.offset)) }
             #expect(taken == expected.filter { $0 >= first && $0 <= last }.sorted(), "seed \(seed)")
             expected.subtract(taken)
@@ -48,7 +49,8 @@ struct HeldDeliveriesTests {
             var from = max(2, number - 999)
             while held.popFirst(from: &from, through: number) != nil {}
         }
-        let (count, bytes) = (held.count, held.residentBytes)
+        let count = held.count
+        let bytes = held.residentBytes
         #expect(count == 1)
         #expect(bytes < 16_384)
         let oldest = held.first(from: 0)?.sequence

@@ -49,7 +49,8 @@ struct LongSnapshotTests {
         let leader = try replica(cluster, 1)
         leader.writeSnapshot()
         #expect(leader.writing != nil)
-        let (waiting, other) = (try cluster.client(2), try cluster.client(2))
+        let waiting = try cluster.client(2)
+        let other = try cluster.client(2)
         for client in [waiting, other] {
             #expect(cluster.ask(client, ConfirmSelect(), 1) == "confirm.select-ok")
             client.forgetFrames()

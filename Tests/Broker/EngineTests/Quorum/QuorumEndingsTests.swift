@@ -108,7 +108,8 @@ struct QuorumEndingsTests {
     func dismissed() throws {
         let cluster = try cluster()
         try publish(cluster, through: 1)
-        let (getter, consumer) = (try cluster.client(2), try cluster.client(2))
+        let getter = try cluster.client(2)
+        let consumer = try cluster.client(2)
         getter.send(BasicGet(queue: "q"), 1)
         consumer.send(BasicConsume(queue: "q", consumerTag: "c"), 1)
         cluster.isolate(2)
@@ -170,7 +171,8 @@ struct QuorumEndingsTests {
     func overtaken() throws {
         for wait in 0..<40 {
             let cluster = try cluster()
-            let (early, late) = (try cluster.client(2), try cluster.client(3))
+            let early = try cluster.client(2)
+            let late = try cluster.client(3)
             let consume = BasicConsume(queue: "q", consumerTag: "c", exclusive: true)
             #expect(cluster.ask(early, consume) == "basic.consume-ok")
             cluster.cut(1, 2)

@@ -111,7 +111,12 @@ struct QuorumModel {
     }
 
     private mutating func begin(_ time: UInt64) {
-        (deliveries, answers, deadLetters, refused, confirmed, gaps) = ([], [], [], [], [], [])
+        deliveries = []
+        answers = []
+        deadLetters = []
+        refused = []
+        confirmed = []
+        gaps = []
         now = max(now, time)
         settleDown()
     }
@@ -231,7 +236,10 @@ struct QuorumModel {
             give(message, to: place)
             return "got \(consumers[place].next - 1) \(returned.count + ready.count)"
         case .purge:
-            defer { (returned, ready) = ([], []) }
+            defer {
+                returned = []
+                ready = []
+            }
             return "purged \(returned.count + ready.count)"
         case .deleteIf(let unused, let empty):
             let listed = consumers.count(where: \.isListed)

@@ -178,7 +178,8 @@ struct QuorumOriginTests {
             }
         }
         let limits = QuorumLimits(maxLength: 2, deliveryLimit: 3, deadLetters: true)
-        let (together, apart) = (TestQuorumQueue(limits), TestQuorumQueue(limits))
+        let together = TestQuorumQueue(limits)
+        let apart = TestQuorumQueue(limits)
         together.send { for step in 0..<8 { write(&$0, step) } }
         for step in 0..<8 { apart.send { write(&$0, step) } }
         #expect(together.snapshot == apart.snapshot)

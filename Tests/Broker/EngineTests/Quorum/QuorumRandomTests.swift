@@ -12,9 +12,9 @@ struct QuorumRandomTests {
     func agree(seed: UInt64) throws {
         var work = RandomQuorumWork(seed: seed)
         var model = QuorumModel(work.limits)
-        let (first, second, restored) = (
-            TestQuorumQueue(work.limits), TestQuorumQueue(work.limits), TestQuorumQueue(work.limits)
-        )
+        let first = TestQuorumQueue(work.limits)
+        let second = TestQuorumQueue(work.limits)
+        let restored = TestQuorumQueue(work.limits)
         var isFilled = false
         for step in 0..<300 {
             let bytes = work.step(&model)
@@ -54,7 +54,8 @@ struct QuorumRandomTests {
     func changedBatches(seed: UInt64) throws {
         var work = RandomQuorumWork(seed: seed)
         var model = QuorumModel(work.limits)
-        let (first, second) = (TestQuorumQueue(work.limits), TestQuorumQueue(work.limits))
+        let first = TestQuorumQueue(work.limits)
+        let second = TestQuorumQueue(work.limits)
         var refused = 0
         for _ in 0..<150 {
             let bytes = work.damaged(work.step(&model))
@@ -107,15 +108,23 @@ private struct Observed: Equatable {
     var nextExpiry: UInt64?
 
     init(_ queue: TestQuorumQueue) {
-        (deliveries, answers, deadLetters) = (queue.deliveries, queue.answers, queue.deadLetters)
-        (refused, confirmed, gaps) = (queue.refused, queue.confirmed, queue.gaps)
+        deliveries = queue.deliveries
+        answers = queue.answers
+        deadLetters = queue.deadLetters
+        refused = queue.refused
+        confirmed = queue.confirmed
+        gaps = queue.gaps
         counts = [queue.readyCount, queue.readyBytes, queue.unackedCount, queue.unackedBytes, queue.consumerCount]
         nextExpiry = queue.nextExpiry
     }
 
     init(_ model: QuorumModel) {
-        (deliveries, answers, deadLetters) = (model.deliveries, model.answers, model.deadLetters)
-        (refused, confirmed, gaps) = (model.refused, model.confirmed, model.gaps)
+        deliveries = model.deliveries
+        answers = model.answers
+        deadLetters = model.deadLetters
+        refused = model.refused
+        confirmed = model.confirmed
+        gaps = model.gaps
         counts = [
             model.returned.count + model.ready.count, model.readyBytes, model.held.count,
             model.held.map(\.body.utf8.count).reduce(0, +), model.consumers.count(where: \.isListed),

@@ -119,7 +119,9 @@ struct ReplicaTests {
         cluster.run(100)
         let group = QuorumMember.group(of: try cluster.queue("q", on: 3).id)
         let before = try #require(try cluster.node(3).replicas[group]).group
-        let (hardState, last, identity) = (before.hardState, before.lastPosition, before.member)
+        let hardState = before.hardState
+        let last = before.lastPosition
+        let identity = before.member
         cluster.crash(3)
         try cluster.start(3)
         #expect(cluster.run { (try? cluster.node(3))?.replicas[group] != nil })

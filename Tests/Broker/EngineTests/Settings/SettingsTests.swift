@@ -145,9 +145,11 @@ struct SettingsTests {
 
     @Test("a snapshot removes the settings that it does not have, and closes only the connections of deleted users")
     func snapshot() throws {
-        let (node, source) = (volatileNode(), volatileNode())
+        let node = volatileNode()
+        let source = volatileNode()
         apply(try Self.everyKind(), to: node)
-        let (ann, guest) = (client("ann", of: node), client("guest", of: node))
+        let ann = client("ann", of: node)
+        let guest = client("guest", of: node)
         node.install(MetadataSnapshot(index: 99, applied: AppliedProposals(), changes: source.wholeTopology))
         ann.tick()
         #expect(listed(node) == listed(source))

@@ -65,7 +65,8 @@ struct DurableTransactionTests {
         "what a large commit pushes out of a queue is still there if a crash comes before its end",
         arguments: [true, false])
     func pushedOut(isDeadLettered: Bool) throws {
-        let (old, new) = (5, 5_000)
+        let old = 5
+        let new = 5_000
         var crash = 0
         var isAnswered = false
         while !isAnswered {

@@ -89,7 +89,8 @@ struct FinalLimitsTests {
     @Test("a node in a minority keeps expired messages until it knows the policies", arguments: ["classic", "quorum"])
     func minority(type: String) throws {
         let cluster = try TestCluster()
-        let (client, other) = (try cluster.client(1), try cluster.client(2))
+        let client = try cluster.client(1)
+        let other = try cluster.client(2)
         var arguments: FieldTable = ["x-queue-type": .string(type), "x-message-ttl": .int32(8_000)]
         if type == "quorum" { arguments["x-quorum-initial-group-size"] = .int32(1) }
         #expect(

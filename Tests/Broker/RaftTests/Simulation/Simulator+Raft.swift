@@ -21,8 +21,10 @@ extension Simulator {
 extension World {
     /// An ordinary world, or the one in which a mistake is found soon.
     fileprivate convenience init(_ setup: Simulator.Setup) {
-        let (seed, fault) = (setup.seed, PlantedFault.allCases.first { "\($0)" == setup.mistake })
-        var (size, weather) = (3, FaultRates.stormy)
+        let seed = setup.seed
+        let fault = PlantedFault.allCases.first { "\($0)" == setup.mistake }
+        var size = 3
+        var weather = FaultRates.stormy
         switch fault {
         case nil:
             size = [3, 5, 3, 5, 1][Int(seed % 5)]

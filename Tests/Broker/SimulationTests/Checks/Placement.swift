@@ -47,7 +47,8 @@ final class Placement {
         }
         // The message is here, so it was neither removed nor lost. What is here after a crash is on the disk.
         if isPerhapsLost { isKnownDurable = true }
-        (isPerhapsGone, isPerhapsLost) = (false, false)
+        isPerhapsGone = false
+        isPerhapsLost = false
         if redelivered { again += 1 } else { first += 1 }
         // An earlier acknowledgement was lost on its way.
         isAcknowledged = noAck
@@ -85,7 +86,8 @@ final class Placement {
     /// the disk.
     func crashed(step: Int, durable: Int) {
         if !isWaiting { wasDelivered = true }
-        (first, again) = (0, 0)
+        first = 0
+        again = 0
         holders.removeAll()
         if let goneAt {
             guard survives, !isGoneDurably, goneAt >= durable else { return }

@@ -75,10 +75,8 @@ extension SimulatedClient {
                 ExchangeDeclare(exchange: exchange, passive: true), on: channel,
                 expecting: .method(ExchangeDeclareOK.id))
         }
-        let (lasting, transient) = (
-            Topology.stable.filter(Topology.durable.contains),
-            Topology.stable.filter { !Topology.durable.contains($0) }
-        )
+        let lasting = Topology.stable.filter(Topology.durable.contains)
+        let transient = Topology.stable.filter { !Topology.durable.contains($0) }
         for queue in lasting {
             send(QueueDeclare(queue: queue, passive: true), on: channel, expecting: .declare(queue: queue))
             // The node refuses this if the queue's arguments have not survived.

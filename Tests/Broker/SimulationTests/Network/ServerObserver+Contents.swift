@@ -54,17 +54,20 @@ extension ServerObserver {
         let wrong: String?
         switch content.kind {
         case .returned(let returned):
-            (exchange, routingKey) = (returned.exchange, returned.routingKey)
+            exchange = returned.exchange
+            routingKey = returned.routingKey
             wrong = bookReturn(message, channel)
         case .deliver(let consumer, let deliver):
-            (exchange, routingKey) = (deliver.exchange, deliver.routingKey)
+            exchange = deliver.exchange
+            routingKey = deliver.routingKey
             let target = Target(place: consumer.place, consumer: consumer, noAck: consumer.noAck)
             wrong =
                 checkOrder(message, deliver, consumer)
                 ?? bookDelivery(
                     message, deliver.deliveryTag, deliver.redelivered, to: target, channel, &content)
         case .getOK(let place, let noAck, let got):
-            (exchange, routingKey) = (got.exchange, got.routingKey)
+            exchange = got.exchange
+            routingKey = got.routingKey
             let target = Target(place: place, consumer: nil, noAck: noAck)
             wrong = bookDelivery(message, got.deliveryTag, got.redelivered, to: target, channel, &content)
         }

@@ -7,7 +7,8 @@ import WarrenManagementModel
 extension Simulation {
     /// Declares a durable queue as `EmbeddedEndpoint` does. The queue is either refused or survives every crash.
     func declareNestedArguments() {
-        var (json, unchecked) = (JSONValue.null, FieldValue.void)
+        var json = JSONValue.null
+        var unchecked = FieldValue.void
         for _ in 0..<random.between(FieldTable.nestingLimit - 3, FieldTable.nestingLimit + 1) {
             (json, unchecked) =
                 random.chance(50)

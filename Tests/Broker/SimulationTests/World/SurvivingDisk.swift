@@ -54,7 +54,8 @@ final class SurvivingDisk {
         }
         var isTorn = false
         for segment in storage.segments.keys.sorted() {
-            let (old, new) = (before[segment]?.count ?? 0, storage.segments[segment] ?? [])
+            let old = before[segment]?.count ?? 0
+            let new = storage.segments[segment] ?? []
             guard new.count > old else { continue }
             let landed = Self.tear(Array(new[old...]), ending, &random)
             isTorn = !landed.isEmpty && landed.count < new.count - old

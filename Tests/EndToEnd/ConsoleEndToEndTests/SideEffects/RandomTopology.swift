@@ -54,7 +54,8 @@ struct RandomTopology: Sendable {
         bindings = Self.sinks.prefix(rng.number(1...2)).map {
             BindingInfo(vhost: vhost, source: "dlx", destination: $0)
         }
-        let (sources, targets) = (exchanges.dropFirst().map(\.exchange), queues.dropLast(2).map(\.name))
+        let sources = exchanges.dropFirst().map(\.exchange)
+        let targets = queues.dropLast(2).map(\.name)
         for source in sources {
             for key in ["k", "a/b"].prefix(rng.chance(65) ? 1 : 2) {
                 let isToQueue = rng.chance(60)
@@ -100,7 +101,8 @@ struct RandomTopology: Sendable {
         for place in users.indices { users[place].password = broker.password }
         try await endpoint.set(
             users.map(Setting.user) + (clients + [broker.user]).map { .permission(permission(of: $0)) })
-        var (connections, channels) = ([ClientConnection](), [String: ClientChannel]())
+        var connections = [ClientConnection]()
+        var channels = [String: ClientChannel]()
         for client in clients {
             var uri = broker
             (uri.user, uri.virtualHost) = (client, vhost)

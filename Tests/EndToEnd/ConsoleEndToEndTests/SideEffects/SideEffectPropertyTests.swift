@@ -97,7 +97,10 @@ private struct TopologyRun {
         folder = try TemporaryFolder()
         var rng = SplitMix64(seed: seed)
         topology = RandomTopology(vhost: "t\(seed)", &rng)
-        (self.rng, self.endpoint, self.broker, expected) = (rng, endpoint, broker, VhostContents(topology))
+        self.rng = rng
+        self.endpoint = endpoint
+        self.broker = broker
+        expected = VhostContents(topology)
         let monitor = PollingClient(endpoints: [endpoint], interval: .seconds(1), queues: QueuePageRequest()) { _ in }
         context = BrokerServices(endpoint: endpoint, monitor: monitor, mover: MessageMover { () in [broker] })
     }
@@ -229,7 +232,8 @@ private struct TopologyRun {
 
     /// The change itself is one more message in every queue that the key reaches, unless that queue refuses it.
     private mutating func publish(to exchange: String, key: String) async throws {
-        var (reached, exchanges) = (Set(exchange.isEmpty ? [key] : []), [exchange])
+        var reached = Set(exchange.isEmpty ? [key] : [])
+        var exchanges = [exchange]
         for place in 0...expected.exchanges.count where place < exchanges.count {
             let isDirect = topology.exchanges.contains { $0.exchange == exchanges[place] && $0.type == "direct" }
             for binding in expected.bindings
@@ -272,7 +276,8 @@ private struct TopologyRun {
     /// Holds some messages, drops, saves or moves the first of them, and puts the others back.
     private mutating func browse(_ queue: String) async throws {
         guard expected.queues[queue]?.isExclusive == false else { return }
-        let (worker, ticket) = (context.worker(MessageFeedWorker.self), Ticket(number: 1))
+        let worker = context.worker(MessageFeedWorker.self)
+        let ticket = Ticket(number: 1)
         try await worker.begin(.queue(id(queue), count: 3), ticket, at: endpoint)
         let source = try #require(worker.mover(of: ticket) as? any MessageSource)
         var held: [ReadMessage] = []
@@ -306,7 +311,8 @@ private struct TopologyRun {
         let offer: Mutation =
             deletes
             ? .deleteQueue(id(queue), ifEmpty: false, ifUnused: false, copy: copy) : .purgeQueue(id(queue), copy: copy)
-        let (mutation, before) = (try #require(offer.options.last).toggled(), expected)
+        let mutation = try #require(offer.options.last).toggled()
+        let before = expected
         guard let (result, radius) = try await change(mutation), case .moved(let tally, let order) = result else {
             return
         }
@@ -331,7 +337,8 @@ private struct TopologyRun {
         guard Set(names).isDisjoint(with: [".", ".."]) else { return }
         try await compare()
         for step in undo.steps { try await change(step) }
-        (expected.exchanges, expected.bindings) = (before.exchanges, before.bindings)
+        expected.exchanges = before.exchanges
+        expected.bindings = before.bindings
         expected.queues[queue] = VhostContents.Queue()
     }
 
@@ -354,7 +361,8 @@ private struct TopologyRun {
         let isQuorum = topology.queues.contains { $0.name == queue && $0.isQuorum }
         if step != .setOperatorPolicy, isForOne, !isQuorum, rng.chance(40) { definition["overflow"] = "reject-publish" }
         if step != .setOperatorPolicy, !isForOne || !RandomTopology.sinks.contains(queue), rng.chance(40) {
-            (definition["dead-letter-exchange"], definition["dead-letter-routing-key"]) = ("dlx", "dead")
+            definition["dead-letter-exchange"] = "dlx"
+            definition["dead-letter-routing-key"] = "dead"
         }
         var policy = PolicyInfo(
             vhost: topology.vhost, name: "\(step)",

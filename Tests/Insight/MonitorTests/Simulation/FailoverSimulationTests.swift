@@ -139,7 +139,8 @@ private struct Referee {
     }
 
     private mutating func checkPresent(at now: Double) {
-        let (cluster, history) = (state.cluster, history)
+        let cluster = state.cluster
+        let history = history
         for claim in cluster.nodes where !cluster.isOutOfContact {
             let node = number(claim.name)
             let isRight = lately(now) { time in
@@ -267,7 +268,8 @@ private struct Referee {
 
     /// The report.
     private mutating func checkPast() {
-        let (log, history) = (state.clusterLog, history)
+        let log = state.clusterLog
+        let history = history
         func times(_ from: Double, _ to: Double, widened by: Double) -> StrideThrough<Double> {
             stride(from: console.time(from) - by, through: console.time(to) + by, by: 0.25)
         }
@@ -338,7 +340,8 @@ private struct Referee {
     // MARK: What must be said
 
     private mutating func checkTargets() {
-        let (fault, hasQuorumQueues) = (history.faults[0], history.hasQuorumQueues)
+        let fault = history.faults[0]
+        let hasQuorumQueues = history.hasQuorumQueues
         guard console.isMonitoring || history.nodes.count == 3 && hasQuorumQueues else { return }
         if history.split(at: history.end) == nil, console.gap?.times.upperBound ?? 0 < history.end - 40 {
             let cluster = state.cluster

@@ -59,13 +59,16 @@ struct SimulatedConsole: CustomStringConvertible {
         gap =
             chance(4)
             ? Gap(kind: Gap.Kind.allCases[.random(in: 0..<3, using: &random)], times: from..<from + length) : nil
-        (isMonitoring, hasPrometheus) = (!chance(6), !chance(3))
+        isMonitoring = !chance(6)
+        hasPrometheus = !chance(3)
         core = MonitorCore(
             addresses: (0..<(addresses == .all ? history.nodes.count : 1)).map { "http://mq\($0)" },
             interval: .seconds(1),
             visible: [.overview, .nodes, .queues], queues: QueuePageRequest(), asksNodes: true,
             diagnosis: DiagnosisOptions(), wallClock: start)
-        (now, self.random, pending) = (start, random, [(start, .started)])
+        now = start
+        self.random = random
+        pending = [(start, .started)]
     }
 
     var description: String {
@@ -122,7 +125,9 @@ struct SimulatedConsole: CustomStringConvertible {
     }
 
     private mutating func answer(_ query: Query) -> Reply<Answer> {
-        let (history, broker, node) = (history, capabilities, node(behind: core.contact.endpoint))
+        let history = history
+        let broker = capabilities
+        let node = node(behind: core.contact.endpoint)
         switch query {
         case .capabilities: return send(to: node, history.overview).map { _ in .capabilities(broker) }
         case .overview: return send(to: node, history.overview).map(Answer.overview)
@@ -144,7 +149,8 @@ struct SimulatedConsole: CustomStringConvertible {
 
     private mutating func answer(_ question: NodeWatch.Question) -> Reply<NodeWatch.Answer> {
         func atOnce(_: Int, _ time: Double) -> Reply<Void> { Reply(at: time, result: .success(())) }
-        let (history, broker) = (history, capabilities)
+        let history = history
+        let broker = capabilities
         let none = Reply<NodeWatch.Answer>(at: now + 0.01, result: .success(.failed(nil)))
         switch question.kind {
         case .terms, .depths: return none
@@ -207,7 +213,8 @@ struct SimulatedConsole: CustomStringConvertible {
     private mutating func send<Value>(
         to node: Int, limit: Double = 20, needsLogin: Bool = true, _ serve: (Int, Double) -> Reply<Value>
     ) -> Reply<Value> {
-        let (latency, history) = (Double.random(in: 0.005...0.05, using: &random), history)
+        let latency = Double.random(in: 0.005...0.05, using: &random)
+        let history = history
         let timeout = Reply<Value>(at: now + limit, result: .failure(.timedOut("mq", after: .seconds(limit))))
         let refusal = Reply<Value>(at: now + latency, result: .failure(.unreachable("mq", reason: "refused")))
         if let gap, gap.kind != .suspended, gap.times.contains(now) { return gap.kind == .dropped ? timeout : refusal }

@@ -51,7 +51,9 @@ extension TrueHistory {
             case .gone: member.state = "noconnection"
             case .silent: member.state = release == .v4_3 ? "unknown" : "timeout"
             case .stopped: member.state = "noproc"
-            case .up: (member.state, member.term) = (node == leader ? "leader" : "follower", term)
+            case .up:
+                member.state = node == leader ? "leader" : "follower"
+                member.term = term
             }
             return member
         }
@@ -121,7 +123,9 @@ extension TrueHistory {
     func queues(at observer: Int, _ time: Double) -> Reply<[QueueInfo]> {
         let listed = queues.map { queue in
             var info = QueueInfo(vhost: "/", name: queue.name)
-            (info.durable, info.state, info.type) = (true, "running", queue.type)
+            info.durable = true
+            info.state = "running"
+            info.type = queue.type
             if let home = queue.home {
                 info.node = name(home)
                 if reach(home, from: observer, at: time) == .gone || phase(home, at: time) == .idle {

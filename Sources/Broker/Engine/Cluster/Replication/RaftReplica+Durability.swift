@@ -35,7 +35,8 @@ extension RaftReplica {
     /// Something of the group has become durable.
     func happened(_ event: RaftDurability) {
         guard let machine, !isLost, !hasEnded else {
-            (isSnapshotPending, isInstalling) = (false, false)
+            isSnapshotPending = false
+            isInstalling = false
             return
         }
         switch event {

@@ -117,7 +117,8 @@ final class RaftReplica {
     func lose() {
         isLost = true
         writing = nil
-        (snapshots, arriving) = ([], [])
+        snapshots = []
+        arriving = []
         group.forgetLog()
         journalLoss()
     }

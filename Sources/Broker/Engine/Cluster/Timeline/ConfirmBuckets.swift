@@ -29,7 +29,8 @@ struct ConfirmBuckets {
 
     /// The counts of all buckets from that of `start` to that of `end`.
     func counts(from start: Instant, to end: Instant) -> [Int] {
-        let (first, last) = (start.nanoseconds / Self.width, end.nanoseconds / Self.width)
+        let first = start.nanoseconds / Self.width
+        let last = end.nanoseconds / Self.width
         guard first <= last else { return [] }
         return (first...last).map { bucket in
             guard !counts.isEmpty, bucket <= newest, bucket + UInt64(Self.count) > newest else { return 0 }

@@ -43,7 +43,10 @@ package final class TimelineRecorder {
     func begin() {
         waiting = []
         leader = nil
-        for place in watches.indices { (watches[place].number, watches[place].leader) = (nil, nil) }
+        for place in watches.indices {
+            watches[place].number = nil
+            watches[place].leader = nil
+        }
     }
 
     /// A queue was declared.
@@ -126,7 +129,8 @@ package final class TimelineRecorder {
         of number: UInt64, _ name: String?, isSelf: Bool, term: UInt64, waiting: @autoclosure () -> Int, at now: Instant
     ) {
         guard let place = watches.firstIndex(where: { $0.number == number }) else { return }
-        let (id, before) = (watches[place].id, watches[place].leader)
+        let id = watches[place].id
+        let before = watches[place].leader
         watches[place].leader = name
         if let name {
             guard isSelf else { return }

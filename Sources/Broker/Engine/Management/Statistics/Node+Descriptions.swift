@@ -137,7 +137,8 @@ extension Node {
 
     func info(of consumer: Consumer) -> ConsumerInfo {
         var info = ConsumerInfo(consumerTag: consumer.tag)
-        let (channel, queue) = (consumer.channel, consumer.queue)
+        let channel = consumer.channel
+        let queue = consumer.queue
         info.queue = ObjectID(vhost: queue.virtualHost.name, name: queue.name)
         info.prefetchCount = consumer.prefetch
         info.ackRequired = !consumer.isAutomaticAck

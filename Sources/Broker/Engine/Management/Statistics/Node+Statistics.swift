@@ -30,7 +30,8 @@ extension Node {
     }
 
     func sampleStatistics() {
-        let (counters, activity) = (clientCounters, activity)
+        let counters = clientCounters
+        let activity = activity
         if statistics.sample(counters, activity: activity, at: now) { watchStatistics() }
         for connection in sortedConnections {
             connection.samples.record(connection.octets, at: now)

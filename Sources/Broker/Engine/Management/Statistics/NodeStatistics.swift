@@ -32,7 +32,11 @@ struct NodeStatistics {
     /// Starts the counts of messages and queues again, so that they do not include what a recovery has restored.
     mutating func forgetRecovery() {
         messages = MessageCounters()
-        (queuesDeclared, queuesCreated, queuesDeleted, publishedWithConfirm, routed) = (0, 0, 0, 0, 0)
+        queuesDeclared = 0
+        queuesCreated = 0
+        queuesDeleted = 0
+        publishedWithConfirm = 0
+        routed = 0
     }
 
     /// Leaves out messages of a client of another node.

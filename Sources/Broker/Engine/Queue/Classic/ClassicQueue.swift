@@ -229,7 +229,8 @@ final class ClassicQueue {
         // The next message may expire earlier than the dropped ones.
         if hasExpiring { watchHead() }
         guard !isOverLength || budget > 0 else { return false }
-        (isNotedOverLength, isOverLengthByRequeue) = (false, false)
+        isNotedOverLength = false
+        isOverLengthByRequeue = false
         return true
     }
 
@@ -279,7 +280,9 @@ final class ClassicQueue {
         var removed = RemovedEntries(ready: EntryRing(), sorted: SortedEntries())
         swap(&removed.ready, &ready)
         swap(&removed.sorted, &sorted)
-        (readyBytes, readyPersistentBytes, coldReady) = (0, 0, 0)
+        readyBytes = 0
+        readyPersistentBytes = 0
+        coldReady = 0
         if removed.count > 0 { node.later(.release(PendingRelease(removed))) }
     }
 
@@ -345,7 +348,10 @@ final class ClassicQueue {
             channel.deliver(entry, from: queue, to: consumer)
             delivered += 1
         }
-        if delivered > 0 { (consumer.wasServed, consumer.lastTag) = (true, channel.lastDeliveryTag) }
+        if delivered > 0 {
+            consumer.wasServed = true
+            consumer.lastTag = channel.lastDeliveryTag
+        }
         if consumer.isAutomaticAck {
             queue.counters.deliverNoAck &+= UInt64(delivered)
         } else {

@@ -60,7 +60,8 @@ struct EntryRing<Entry: BitwiseCopyable>: ~Copyable {
     /// The first place whose entry has this key or a higher one; keys ascend, mostly without gaps.
     func firstPlace(from key: UInt64, by keyOf: (Entry) -> UInt64) -> Int {
         guard count > 0, key > keyOf(first) else { return 0 }
-        var (low, high) = (1, count)
+        var low = 1
+        var high = count
         let distance = key - keyOf(first)
         // Keys ascend, so the entry is at most `distance` places behind the first.
         if distance < UInt64(count) {

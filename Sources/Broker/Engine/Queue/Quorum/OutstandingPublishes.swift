@@ -51,7 +51,8 @@ struct OutstandingPublishes {
 
     /// Removes and returns the publish of one command.
     mutating func remove(_ number: UInt64) -> Run? {
-        var (low, high) = (0, runs.count)
+        var low = 0
+        var high = runs.count
         while low < high {
             let middle = (low + high) / 2
             if runs[middle].command + runs[middle].count <= number { low = middle + 1 } else { high = middle }

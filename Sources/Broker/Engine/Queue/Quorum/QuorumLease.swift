@@ -31,7 +31,8 @@ struct QuorumLease {
     mutating func applied(to machine: borrowing QuorumMachine, hadConsumers: Bool, _ now: Instant) {
         let gets = Self.gets(of: machine)
         guard hadConsumers || machine.consumerCount > 0 || gets != self.gets else { return }
-        (lastUsed, self.gets) = (now, gets)
+        lastUsed = now
+        self.gets = gets
     }
 
     /// Whether the queue has been unused for so many milliseconds.

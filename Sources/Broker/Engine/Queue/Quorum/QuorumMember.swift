@@ -138,7 +138,8 @@ final class QuorumMember: ReplicatedMachine {
             limitAgainAt = node.now.advanced(milliseconds: Limits.heldLimitsMilliseconds).nanoseconds
             guard beforeBatch, machine.limits.metadataIndex <= metadataIndex else { return }
             // Expired and rejected messages stay in the log until it is known where they go.
-            (wanted.isSuspended, wanted.deadLetters) = (true, true)
+            wanted.isSuspended = true
+            wanted.deadLetters = true
         }
         // The machine ignores limits from metadata that is older than that of its own.
         if limitedTerm != replica.group.term || proposedLimits?.metadataIndex ?? 0 < machine.limits.metadataIndex {
@@ -209,7 +210,10 @@ final class QuorumMember: ReplicatedMachine {
             tickRetryAt = node.wallMilliseconds + Limits.quorumRetryMilliseconds
             var tick = QuorumBatch.ofLeader()
             tick.tick()
-            if propose(tick.finish()) { (tickedUpTo, tickRetryAt) = (node.wallMilliseconds, 0) }
+            if propose(tick.finish()) {
+                tickedUpTo = node.wallMilliseconds
+                tickRetryAt = 0
+            }
         }
         askAboutTransactions()
         askWhetherUnused()
@@ -306,7 +310,8 @@ final class QuorumMember: ReplicatedMachine {
     }
 
     func leaderChanged() {
-        (tickedUpTo, tickRetryAt) = (0, 0)
+        tickedUpTo = 0
+        tickRetryAt = 0
         deadLettering = DeadLettering()
         askAgainAt = nil
         lease.leaderChanged()

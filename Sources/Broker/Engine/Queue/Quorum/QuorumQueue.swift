@@ -426,7 +426,8 @@ final class QuorumQueue {
         settling = nil
         retryAt = nil
         // Cleared first: a client that is told below may end its channel, which must not send anything to this queue.
-        (subscriptions, getters) = ([:], [:])
+        subscriptions = [:]
+        getters = [:]
         // The waiting publishes count as confirmed, as in a classic queue: their messages were deleted, not lost.
         while let run = publishes.popFirst(through: .max) { tell(run, isRefused: false) }
         while let commit = commits.popFirst() { commit.end.partEnded(isDone: true, in: node) }

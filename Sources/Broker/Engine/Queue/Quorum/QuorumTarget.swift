@@ -30,13 +30,18 @@ struct QuorumTarget {
     }
 
     /// Sets the leader; nil if none is known.
-    mutating func leads(_ leader: UInt32?) { (node, isKnown, isAnswerDue) = (leader, leader != nil, false) }
+    mutating func leads(_ leader: UInt32?) {
+        node = leader
+        isKnown = leader != nil
+        isAnswerDue = false
+    }
 
     /// A node has answered as only a leader does; returns whether it was not known to lead.
     mutating func hasAnswered(_ leader: UInt32) -> Bool {
         isAnswerDue = false
         guard !isKnown else { return false }
-        (node, isKnown) = (leader, true)
+        node = leader
+        isKnown = true
         return true
     }
 }

@@ -52,7 +52,10 @@ struct RelayMark: MethodPayload {
     /// Whether a home may have had the transaction before, delivered its messages, and lost it in a crash.
     let isRepeated: Bool
 
-    init(transaction: UInt64, isRepeated: Bool) { (self.transaction, self.isRepeated) = (transaction, isRepeated) }
+    init(transaction: UInt64, isRepeated: Bool) {
+        self.transaction = transaction
+        self.isRepeated = isRepeated
+    }
 
     init(decoding reader: inout WireReader) throws(WireError) {
         transaction = try reader.readUInt64()

@@ -44,7 +44,8 @@ extension Form {
         let isKept = text(.authorityFile).isEmpty || text(.authorityFile).hasPrefix("~/")
         new.authorities =
             isKept ? text(.authorityFile) : URL(filePath: text(.authorityFile)).path(percentEncoded: false)
-        (new.isReadOnly, new.isInsecure) = (fields[.readOnly].isOn, fields[.plainHTTP].isOn)
+        new.isReadOnly = fields[.readOnly].isOn
+        new.isInsecure = fields[.plainHTTP].isOn
         do throws(FileError) {
             return SaveContext(context: new, label: ContextLabel(try new.checked()), fields: fields)
         } catch {

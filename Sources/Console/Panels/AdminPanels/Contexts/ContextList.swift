@@ -23,7 +23,9 @@ package struct ContextList: Sendable {
         lines[place].answeredAt = now
         switch result {
         case .success(let glance):
-            (lines[place].glance, lines[place].sampledAt, lines[place].error) = (glance, now, nil)
+            lines[place].glance = glance
+            lines[place].sampledAt = now
+            lines[place].error = nil
             lines[place].points.removeAll { now - $0.time > .seconds(120) }
             lines[place].points.append(ContextLine.Point(time: now, overview: glance.overview))
         case .failure(let error):

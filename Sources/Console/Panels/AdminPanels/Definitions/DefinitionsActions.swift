@@ -33,7 +33,8 @@ extension Action {
 extension Precondition {
     fileprivate static let differences = Precondition { state in
         guard let comparison = state[DefinitionsPanel.self].comparison.value else {
-            let (file, broker) = (state.keyName(of: .compareWithFile), state.keyName(of: .compareWithBroker))
+            let file = state.keyName(of: .compareWithFile)
+            let broker = state.keyName(of: .compareWithBroker)
             return "compare first: \(file) with a file, \(broker) with another broker"
         }
         return comparison.sentCount == 0 ? "there is nothing to add or to change" : nil
@@ -95,7 +96,8 @@ extension Mutation {
 
     /// Sends the differences on the screen, unless the broker has changed since. Then it compares again.
     static func importDefinitions(_ shown: DefinitionsComparison, isFiltered: Bool) -> Mutation {
-        let (request, sent) = (shown.request, shown.differences.filter(\.isSent))
+        let request = shown.request
+        let sent = shown.differences.filter(\.isSent)
 
         return Mutation(
             words: Words(

@@ -19,7 +19,8 @@ struct NameRule {
     /// Nil unless the alternative is a literal text with or without anchors.
     private static func words(_ alternative: Substring) -> String? {
         var rest = alternative
-        let (isAtStart, isAtEnd) = (rest.hasPrefix("^"), rest.hasSuffix("$") && !rest.hasSuffix(".*$"))
+        let isAtStart = rest.hasPrefix("^")
+        let isAtEnd = rest.hasSuffix("$") && !rest.hasSuffix(".*$")
         if isAtStart { rest.removeFirst() }
         if rest.hasSuffix("$") { rest.removeLast() }
         if rest.hasSuffix(".*") { rest.removeLast(2) }
@@ -29,7 +30,8 @@ struct NameRule {
     }
 
     private static func literal(_ expression: Substring) -> String? {
-        var (text, isEscaped) = ("", false)
+        var text = ""
+        var isEscaped = false
         for character in expression {
             // A letter or a digit behind a backslash is a class or a reference.
             if isEscaped ? character.isLetter || character.isNumber : "^$.?*+()[]{}".contains(character) { return nil }

@@ -25,7 +25,8 @@ extension ObjectDetail {
             return
         }
         let width = state.panelSize.columns - 6
-        let (queues, exchanges) = (detail.rights.filter(\.isQueue), detail.rights.filter { !$0.isQueue })
+        let queues = detail.rights.filter(\.isQueue)
+        let exchanges = detail.rights.filter { !$0.isQueue }
         add(
             queues, "QUEUES", [("declare", .declare), ("consume", .consume), ("purge", .purge), ("bind to", .bindTo)],
             cell, width)

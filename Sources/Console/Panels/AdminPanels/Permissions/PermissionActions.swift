@@ -109,7 +109,8 @@ extension Mutation {
     }
 
     static func clearPermission(_ cell: PermissionCell, isLogin: Bool) -> Mutation {
-        let (name, vhost) = (cell.user.name, cell.vhost)
+        let name = cell.user.name
+        let vhost = cell.vhost
         let id = Setting.ID(.permission, vhost: vhost, name: name)
         return clear("permission", id, title: "permission of \(cell.title)") { endpoint throws(EndpointError) in
             let user = try await ListedUser.read(endpoint, user: name)

@@ -27,7 +27,8 @@ enum PermissionMatrixView {
         }
         for (line, row) in list.rows.dropFirst(offset).prefix(max(0, area.rows - 1)).enumerated() {
             guard let user = row.item as? ListedUser else { continue }
-            let (top, isSelected) = (area.row + 1 + line, offset + line == selected)
+            let top = area.row + 1 + line
+            let isSelected = offset + line == selected
             canvas.put(
                 (isSelected ? ">" : " ") + TextWidth.cutMiddle(user.name, nameWidth), isSelected ? .title : .text,
                 column: area.column, row: top)

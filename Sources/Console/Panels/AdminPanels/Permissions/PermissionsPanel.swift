@@ -72,7 +72,8 @@ extension PanelContext {
 
     /// The vhost of the selected column.
     var selectedMatrixVhost: String? {
-        let (vhosts, chosen) = (matrixVhosts, self[PermissionsPanel.self].vhost)
+        let vhosts = matrixVhosts
+        let chosen = self[PermissionsPanel.self].vhost
         return vhosts.first { $0 === chosen } ?? vhosts.first
     }
 

@@ -69,7 +69,9 @@ struct UserChange: Hashable, Sendable {
         let tags = (keepsTags ? stored?.tags : nil) ?? tags
         var user = UserInfo(name: name, tags: tags)
         switch password {
-        case .kept: (user.passwordHash, user.hashingAlgorithm) = (stored?.passwordHash ?? "", stored?.hashingAlgorithm)
+        case .kept:
+            user.passwordHash = stored?.passwordHash ?? ""
+            user.hashingAlgorithm = stored?.hashingAlgorithm
         case .new(let text): user.password = text
         case .removed: break
         }
@@ -162,7 +164,8 @@ extension Form {
     {
         let name = known?.name ?? fields[.name].text
         if known == nil { try check(newName: name, field: .name, of: "user", taken: taken) }
-        let (text, hasNone) = (fields[.password].text, fields[.noPassword].isOn)
+        let text = fields[.password].text
+        let hasNone = fields[.noPassword].isOn
         let password: UserChange.Password
         if !text.isEmpty {
             guard text == fields[.passwordAgain].text else {

@@ -35,7 +35,8 @@ package struct UsersPanel: ListPanel {
     }
 
     package static func relatedObjects(_ ref: ObjectRef, _ state: any PanelContext) -> RelatedObjects {
-        let (channels, name) = (state.monitor.channels, ref.id.name)
+        let channels = state.monitor.channels
+        let name = ref.id.name
         let scope = [
             state.pageRequest.vhost.map { " in \($0)" },
             channels.value.flatMap { $0.isWhole ? nil : " among \($0.items.count.grouped) loaded" },

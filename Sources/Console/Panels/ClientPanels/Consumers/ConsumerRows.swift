@@ -73,7 +73,8 @@ extension ObjectDetail {
     /// A consumer, with links to its queue, channel and connection.
     init(_ consumer: ListedConsumer) {
         self.init()
-        let (info, details) = (consumer.info, consumer.info.channelDetails)
+        let info = consumer.info
+        let details = consumer.info.channelDetails
         let role: ThemeRole = consumer.isBlocked ? .warning : .text
         title = [consumer.client ?? info.consumerTag, info.queue?.name].compactMap { $0 }.joined(separator: " on ")
         let links: [(ObjectRef?, String?)] = [

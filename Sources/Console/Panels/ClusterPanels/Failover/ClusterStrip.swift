@@ -18,7 +18,8 @@ enum ClusterStrip {
 
     /// Its height in a panel; 0 if it is not shown. A low panel has it only while there is something to see.
     static func height(_ state: any PanelContext, _ size: Size) -> Int {
-        let (cluster, probe) = (state.monitor.cluster, state.monitor.probe)
+        let cluster = state.monitor.cluster
+        let probe = state.monitor.probe
         let rows = size.rows + state.coveredRows
         let isNeeded = rows >= 32 || cluster.nodes.contains { $0.state != .running }
         guard probe != nil || cluster.isAsked && cluster.nodes.count > 1 && isNeeded, size.columns >= 60 else {
@@ -29,7 +30,8 @@ enum ClusterStrip {
     }
 
     static func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
-        let (cluster, size) = (state.monitor.cluster, canvas.size)
+        let cluster = state.monitor.cluster
+        let size = canvas.size
         let wanted = 4 + answerWidth + cellWidth(state) * (cluster.nodes.count + 1)
         let hasBoth = size.columns - wanted >= 56
         let hasMatrix = cluster.isAsked && wanted <= size.columns && (hasBoth || state.monitor.probe == nil)
@@ -133,7 +135,8 @@ enum ClusterStrip {
                 text ?? (probe.hasEnded ? "Stopped before it started." : "Declaring its queues …"),
                 text == nil ? .dim : .critical, &canvas)
         }
-        let (size, names) = (canvas.size, state.nodeNames)
+        let size = canvas.size
+        let names = state.nodeNames
         let label = min(22, probe.nodes.widest { names.fit($0.name, 0) }) + 1
         let count = max(1, size.columns - label - 10)
         // A cell is a second, or more if the last outage would not be in the picture.

@@ -31,7 +31,8 @@ enum FailoverEventsView {
     }
 
     private static func draw(_ timeline: FailoverTimeline, _ state: any PanelContext, _ canvas: inout Canvas) {
-        let (height, events) = (canvas.size.rows, timeline.events)
+        let height = canvas.size.rows
+        let events = timeline.events
         guard !events.isEmpty else {
             canvas.put("None yet. Failures, elections and recoveries are listed here.", .dim, column: 1, row: 0)
             return

@@ -42,7 +42,8 @@ struct FailoverLayout: Hashable, Sendable {
             room -= taken
             return taken
         }
-        let (summaryRows, headerRows) = (allot(isLarge ? Self.summaryHeight : 0), allot(1))
+        let summaryRows = allot(isLarge ? Self.summaryHeight : 0)
+        let headerRows = allot(1)
         var safeRows = allot(isLarge ? 0 : 1)
         var queueRows = allot(min(3, wanted))
         safeRows += allot(isLarge ? 0 : safeWanted - 1)

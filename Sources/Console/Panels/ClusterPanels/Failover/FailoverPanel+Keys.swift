@@ -10,7 +10,8 @@ extension PanelContext {
 
     /// A node and its state, with its age if that is known: "warren2 down 7.0s", "rabbit@mq-2 silent >12s".
     package func brief(_ node: ClusterNode) -> String {
-        let (log, name) = (monitor.clusterLog, "\(node.name) \(node.state == .crashed ? "down" : node.state.rawValue)")
+        let log = monitor.clusterLog
+        let name = "\(node.name) \(node.state == .crashed ? "down" : node.state.rawValue)"
         guard let since = node.since, node.state != .running else { return name }
         guard log.isPolled else { return "\(name) \(Figures.age(Duration(recorded: log.now - since)))" }
         let isExact = node.notBefore.map { since - $0 < 3_000 } == true

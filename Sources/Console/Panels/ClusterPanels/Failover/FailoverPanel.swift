@@ -163,7 +163,10 @@ package struct FailoverPanel: BackgroundPanel {
         let isLasting = recording.isPolled && recording.nodes.contains(where: \.isAway)
         let keepsChanging = isLasting && !hasExpired
         if rest?.change != change || !isAtRest || keepsChanging { rest = (change, now) }
-        if timeUntilLive(at: now) == .zero { (frozen, hasExpired) = (nil, true) }
+        if timeUntilLive(at: now) == .zero {
+            frozen = nil
+            hasExpired = true
+        }
         // A log that is built from polls has no confirms that it could lose.
         guard frozen == nil, !recording.isPolled, let incident = dueLoss(recording),
             recording.now - incident.at > FailoverWindow.after
@@ -174,7 +177,8 @@ package struct FailoverPanel: BackgroundPanel {
     /// An earlier state shows its last incident for as long as it has the confirms of that time.
     mutating func lookBack(_ monitor: MonitorState) {
         let recording = monitor.clusterLog
-        (frozen, rest) = (nil, nil)
+        frozen = nil
+        rest = nil
         hasExpired = recording.incidents.last.map { recording.now - $0.at > 55_000 } == true
     }
 

@@ -5,7 +5,8 @@ extension FailoverView {
     static func drawSummary(
         _ timeline: FailoverTimeline, _ state: any PanelContext, in area: Rect, _ canvas: inout Canvas
     ) {
-        let (first, second) = (area.columns / 4, area.columns * 3 / 5)
+        let first = area.columns / 4
+        let second = area.columns * 3 / 5
         func part(_ from: Int, _ to: Int) -> Rect {
             Rect(column: from, row: area.row, columns: to - from, rows: area.rows)
         }
@@ -49,7 +50,8 @@ extension FailoverView {
             queues.isEmpty ? (label, none, .dim) : (label, queues.map(\.id.name).joined(separator: ", "), role)
         }
         func isDown(_ queue: FailoverTimeline.QueueLine) -> Bool { queue.wasDown || queue.isInMinority }
-        let (down, others) = (timeline.queues.filter(isDown), timeline.queues.filter { !isDown($0) })
+        let down = timeline.queues.filter(isDown)
+        let others = timeline.queues.filter { !isDown($0) }
         let isBack = !down.isEmpty && down.allSatisfy { $0.leader != nil }
         let waited = others.filter { $0.outage.gap != nil || $0.leaderlessTime != nil }
         let isMeasured = !others.contains { $0.outage == .notMeasured }

@@ -57,7 +57,8 @@ enum FailoverView {
 
     /// Writes a text from the top of a canvas. The last line ends in "…" if the rows are too few.
     static func put(_ text: String, _ role: ThemeRole, _ canvas: inout Canvas) {
-        let (width, rows) = (canvas.size.columns, canvas.size.rows)
+        let width = canvas.size.columns
+        let rows = canvas.size.rows
         let lines = TextWidth.wrap(text, width, limit: rows + 1)
         for (row, line) in lines.prefix(rows).enumerated() {
             let isCut = row == rows - 1 && lines.count > rows

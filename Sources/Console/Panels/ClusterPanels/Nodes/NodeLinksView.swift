@@ -15,7 +15,8 @@ enum NodeLinksView {
     }
 
     private static func draw(_ faults: FaultState, width: Int, _ state: any PanelContext, _ canvas: inout Canvas) {
-        let (names, short) = (faults.nodes.map(\.name), state.nodeNames)
+        let names = faults.nodes.map(\.name)
+        let short = state.nodeNames
         let dead = faults.nodes.filter { [.crashed, .stopped, .paused].contains($0.state) }.map(\.name)
         for (line, name) in zip(1..., names) {
             let title = TextWidth.cutMiddle(short.fit(name, width - 1), width - 1)

@@ -86,7 +86,8 @@ package enum NodeRows {
 
     package static func row(_ info: NodeInfo, _ context: NodeContext) -> Row<ListedNode> {
         let node = ListedNode(info: info, context: context)
-        let (role, hasFaults) = (node.state?.role ?? .text, node.faultyLinks?.isEmpty == false)
+        let role = node.state?.role ?? .text
+        let hasFaults = node.faultyLinks?.isEmpty == false
         return Row(
             .node(info.name), node, words: "\(info.name): \(NodeWords.text(info, context))",
             role: !alarms(info).isEmpty ? .critical : role != .text ? role : hasFaults ? .warning : .dim)

@@ -29,7 +29,8 @@ extension Action {
         let menu = ChoiceMenu(
             title: "Mute \(what)", verb: "mute", key: "i", choices: muteTimes.map { (" ", $0.text) }, cursor: 0
         ) { place, state in
-            let (time, now) = (muteTimes[place], state.wallTime)
+            let time = muteTimes[place]
+            let now = state.wallTime
             let end = time.seconds.map { now + $0 }
             return [
                 .mute { for problem in line.problemsOfSubject { $0.mute(problem, until: end, now: now) } },

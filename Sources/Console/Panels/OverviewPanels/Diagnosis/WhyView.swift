@@ -11,14 +11,16 @@ struct WhyView {
 
     /// Nil if the problem has ended.
     init?(_ ref: ObjectRef, _ state: any PanelContext) {
-        (self.state, detail.needsWholeWidth) = (state, true)
+        self.state = state
+        detail.needsWholeWidth = true
         guard let line = state.problem(at: ref) else {
             guard let gap = state.verdict.notChecked.first(where: { $0.ref == ref }) else { return nil }
             box = TitledBox("Not checked: \(gap.subject)", isFocused: true)
             add("\(gap.reason.capitalizedFirst). A problem there would go unnoticed.")
             return
         }
-        let (problem, cause) = (line.problem, line.problem.cause)
+        let problem = line.problem
+        let cause = line.problem.cause
         let since =
             "since \(state.clock.time(state.monitor.wallClock + problem.begin))"
             + (problem.isBeginKnown ? "" : " or earlier")
@@ -79,7 +81,8 @@ struct WhyView {
         let area = Rect(canvas.size).top(chartHeight == 0 ? canvas.size.rows : textRows + 2)
         let top = state.list.detail.top(height: textRows, count: detail.lines.count)
         if detail.lines.count > top + textRows {
-            (box.note, box.noteRole) = ("\(detail.lines.count - top - textRows) more", .key)
+            box.note = "\(detail.lines.count - top - textRows) more"
+            box.noteRole = .key
         }
         box.drawBorder(in: area, &canvas)
         let selected = state.isSnapshot ? nil : state.list.detail.line

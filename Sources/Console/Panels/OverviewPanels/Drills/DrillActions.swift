@@ -64,7 +64,10 @@ extension Mutation {
             },
             onlyReads: !isHere, usesAMQP: isHere, job: .drill,
             didEnd: { state, result in
-                let end = DrillsPanel.change { ($0.reports.running, $0.reports.isStopping) = (nil, false) }
+                let end = DrillsPanel.change {
+                    $0.reports.running = nil
+                    $0.reports.isStopping = false
+                }
                 guard case .success = result else { return [end] }
                 guard !state.drills.isStopping else { return [end, .note("\(title): stopped")] }
                 let verdict =

@@ -24,7 +24,8 @@ package struct DrillsPanel: ListPanel, BackgroundPanel {
 
     package static func activity(_ state: any PanelContext) -> Activity? {
         guard let (drill, isHere) = state.drills.running else { return nil }
-        let (name, stops) = ("drill \(drill.rawValue)", "\(state.keyName(of: .stopMove)) stops it")
+        let name = "drill \(drill.rawValue)"
+        let stops = "\(state.keyName(of: .stopMove)) stops it"
         let line = "\(name) runs on \(isHere ? "this broker" : "a throw-away cluster")  \(stops)"
         return Activity(
             line: state.drills.isStopping ? "\(name): cleaning up" : line,

@@ -12,7 +12,8 @@ package struct EventsPanel: ListPanel, BackgroundPanel {
         objects: { _ in [] },
         unlisted: { _ in nil },
         rows: { entries, state in
-            let (clock, nodes) = (state.clock, state.nodeNames)
+            let clock = state.clock
+            let nodes = state.nodeNames
             return entries.map { entry in
                 Row(
                     entry.ref, ListedEvent(event: entry.event, clock: clock, nodes: nodes),
@@ -53,7 +54,8 @@ package struct EventsPanel: ListPanel, BackgroundPanel {
     package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
         guard let event = event(ref, state) else { return nil }
         var detail = ObjectDetail()
-        (detail.title, detail.needsWholeWidth) = (event.subject, true)
+        detail.title = event.subject
+        detail.needsWholeWidth = true
         detail.add(paragraph: event.text, event.level.role)
         detail.add("when", state.clock.dayAndTime(event.time, decimals: 1))
         detail.add("kind", event.kind.rawValue)

@@ -79,7 +79,8 @@ struct Dashboard: Sendable {
     /// Keeps the queues in the order of an earlier dashboard, as under a dialog.
     mutating func keepOrder(of old: Dashboard) {
         let fresh = Dictionary(queues.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
-        (queues, unacked) = (old.queues.compactMap { fresh[$0.id] }, old.unacked.compactMap { fresh[$0.id] })
+        queues = old.queues.compactMap { fresh[$0.id] }
+        unacked = old.unacked.compactMap { fresh[$0.id] }
     }
 
     private mutating func addRoutes(_ monitor: MonitorState, _ rows: [QueueRow], _ problems: ShownProblems) {
@@ -136,16 +137,21 @@ struct Dashboard: Sendable {
     private static func ordered<Item, Name: Comparable>(
         _ items: [Item], name: (Item) -> Name, ranks: (Item) -> [Int]
     ) -> [Item] {
-        let (names, ranks) = (items.map(name), items.map(ranks))
+        let names = items.map(name)
+        let ranks = items.map(ranks)
         return items.indices.sorted {
             ranks[$0] == ranks[$1] ? names[$0] < names[$1] : ranks[$1].lexicographicallyPrecedes(ranks[$0])
         }.map { items[$0] }
     }
 
     private static func mean<Point>(_ points: Ring<Point>, _ figure: (Point) -> Double?) -> Double? {
-        var (sum, count) = (0.0, 0.0)
+        var sum = 0.0
+        var count = 0.0
         for point in points.suffix(meanSamples) {
-            if let value = figure(point) { (sum, count) = (sum + value, count + 1) }
+            if let value = figure(point) {
+                sum = sum + value
+                count = count + 1
+            }
         }
         return count == 0 ? nil : sum / count
     }

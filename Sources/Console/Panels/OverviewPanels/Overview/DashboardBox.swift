@@ -56,7 +56,8 @@ extension BoxView {
 
     /// One slot for each target from a row on, scrolled so that the selected one is among them.
     package func rows(_ size: Size, from first: Int, height: Int = 1, selected: ObjectRef?) -> [Slot] {
-        let (targets, room) = (targets, max(0, size.rows - first) / height)
+        let targets = targets
+        let room = max(0, size.rows - first) / height
         let top = max(0, (targets.firstIndex { $0 == selected } ?? 0) - room + 1)
         return targets.dropFirst(top).prefix(room).enumerated().map { line, ref in
             Slot(ref: ref, area: Rect(column: 0, row: first + line * height, columns: size.columns, rows: height))

@@ -28,12 +28,14 @@ package struct DashboardLayout {
             stack(size, focus: focus, wanted: wanted)
             return
         }
-        let (width, height) = (size.columns, size.rows)
+        let width = size.columns
+        let height = size.rows
         let nodes = Self.frame + min(wanted(.nodes), height < 26 ? 1 : height / 7)
         let leastTop = height < 22 ? 4 : max(5, height / 4)
         let problems = Self.frame + min(wanted(.attention), max(4, height / 4), height - nodes - leastTop - 8)
         let rest = height - nodes - problems
-        let (queues, exchanges) = (Self.frame + wanted(.queues), Self.frame + wanted(.exchanges))
+        let queues = Self.frame + wanted(.queues)
+        let exchanges = Self.frame + wanted(.exchanges)
         var top = max(leastTop, min(height / 3, rest - max(queues, exchanges)))
         // Too few rows for the charts of a queue would stay blank, so the upper charts give what is missing.
         if rest - top > queues, rest - queues - Self.minExtra >= leastTop {
@@ -88,7 +90,8 @@ package struct DashboardLayout {
         for box in [focus] + order {
             guard let has = rows[box] else { continue }
             let more = max(0, min(spare, Self.frame + wanted(box) - has))
-            (rows[box], spare) = (has + more, spare - more)
+            rows[box] = has + more
+            spare = spare - more
         }
         rows[hasTotalsLine ? focus : .messages, default: 0] += max(0, spare)
         var row = hasTotalsLine ? 1 : 0

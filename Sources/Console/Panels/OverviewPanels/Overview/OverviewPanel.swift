@@ -86,7 +86,8 @@ package struct OverviewPanel: BackgroundPanel {
             traffic.record(state.monitor)
         }
         guard state.panel == .overview, !hasSameLists else { return }
-        let (old, rows) = (dashboard, state.loadedQueues)
+        let old = dashboard
+        let rows = state.loadedQueues
         dashboard = Dashboard(
             state.monitor, queues: rows + unlisted(among: rows, state), selected: chosenRows[.queues]?.id,
             problems: state.problems)
@@ -151,7 +152,8 @@ package struct OverviewPanel: BackgroundPanel {
     }
 
     package mutating func perform(_ action: Action, _ state: any PanelContext) -> [PanelEffect]? {
-        let (box, ref) = (Self.focus(state), Self.selection(state))
+        let box = Self.focus(state)
+        let ref = Self.selection(state)
         if let step = action.step?.lines(height: Self.slots(of: box, state).count) {
             let targets = box.view(state).targets
             guard let here = targets.firstIndex(where: { $0 == ref }) else { return [] }
@@ -182,7 +184,8 @@ package struct OverviewPanel: BackgroundPanel {
         func hits(_ area: Rect, _ column: Int, _ row: Int) -> Bool {
             (area.column..<area.endColumn).contains(column) && (area.row..<area.endRow).contains(row)
         }
-        let (focused, selected) = (Self.focus(state), Self.selection(state))
+        let focused = Self.focus(state)
+        let selected = Self.selection(state)
         guard let (box, area) = Self.layout(state, focus: focused).areas.first(where: { hits($0.value, column, row) })
         else { return [] }
         let inside = TitledBox.inside(area)
@@ -219,7 +222,9 @@ package struct OverviewPanel: BackgroundPanel {
     private static func draw(
         _ box: DashboardBox, in area: Rect, hasFocus: Bool, _ state: any PanelContext, _ canvas: inout Canvas
     ) {
-        let (view, inside, selected) = (box.view(state), TitledBox.inside(area), selection(in: box, state))
+        let view = box.view(state)
+        let inside = TitledBox.inside(area)
+        let selected = selection(in: box, state)
         let slots = view.slots(inside.size, selected: selected)
         var border = view.border(inside.size, slots)
         border.key = state.isSnapshot ? nil : border.key ?? state.keyName(opening: box.panel)
@@ -262,7 +267,8 @@ extension PanelContext {
 
     /// All loaded queues with their consumers, even if their list is filtered.
     fileprivate var loadedQueues: [QueueRow] {
-        let (wiring, context) = (monitor.wiring.value, QueueContext(self))
+        let wiring = monitor.wiring.value
+        let context = QueueContext(self)
         let unlisted = (monitor.counted?.offPage ?? []).map { QueueRow($0, context) }
         return (queues.loaded.compactMap(\.queueRow) + unlisted).map { row in
             guard row.queue.consumers != 0, row.queue.consumerDetails == nil,

@@ -43,8 +43,12 @@ struct QueueRanking: Sendable {
     /// Stores the broker's answer; nil if it could not sort. The box then says that the rates are not ranked.
     mutating func receive(_ queues: [QueueID]?, vhost: String?, at now: Duration) {
         guard vhost == self.vhost, let askedAt else { return }
-        (self.askedAt, dueAt) = (nil, now + max(Self.minInterval, (now - askedAt) * Self.replyShare))
-        if let queues { (busiest, rankedAt) = (queues, now) }
+        self.askedAt = nil
+        dueAt = now + max(Self.minInterval, (now - askedAt) * Self.replyShare)
+        if let queues {
+            busiest = queues
+            rankedAt = now
+        }
     }
 }
 

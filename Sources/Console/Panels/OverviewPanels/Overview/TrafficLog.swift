@@ -38,7 +38,9 @@ extension PanelContext {
     func traffic(_ name: String, _ latest: Double?, _ role: ThemeRole, _ figure: @escaping (OverviewPoint) -> Double?)
         -> Plot.Line
     {
-        let (points, end, span) = (self[OverviewPanel.self].traffic.points, viewedAt, chartSpan.length)
+        let points = self[OverviewPanel.self].traffic.points
+        let end = viewedAt
+        let span = chartSpan.length
         return Plot.Line(name, latest, role) {
             TimeSeries.buckets(points, time: \.time, value: figure, end: end, count: $0, span: span)
         }

@@ -30,7 +30,8 @@ extension Action {
         group: .change, isDangerous: true, needsSelection: true, needs: [.notInternal, QueueCheck.hasMajority.need],
         footerRank: 6, naming: .target,
         run: { state in
-            let (queue, bodies) = (state.targetQueue, state[ExchangesPanel.self].publishedBodies)
+            let queue = state.targetQueue
+            let bodies = state[ExchangesPanel.self].publishedBodies
             return state.act(on: queue.map { ObjectID(vhost: $0.vhost, name: "") } ?? state.targetExchange) {
                 [.form(.publish(to: $0, key: queue?.name ?? "", after: bodies, at: state.now))]
             }

@@ -96,7 +96,8 @@ struct RouteTester: PanelDialog {
             }
             let (route, steps) = topology.trace(
                 from: exchange.name, key: key.text, headers: try Form.arguments(headers.text, field: .headers))
-            var (lines, seen) = (paragraph(Self.verdict(route)) + [("", .text)], Set<ExactName>())
+            var lines = paragraph(Self.verdict(route)) + [("", .text)]
+            var seen = Set<ExactName>()
             addBranches(of: exchange.name, indent: "", topology, route, steps, &seen, &lines)
             return lines
         } catch {

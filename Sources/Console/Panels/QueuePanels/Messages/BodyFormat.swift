@@ -11,7 +11,8 @@ struct ShownBody: Sendable {
     init(_ message: ReadMessage, unpacks: Bool = true) {
         let unpacked = unpacks ? UnpackedBody(message) : nil
         bytes = unpacked?.bytes ?? Array(message.body.prefix(ReadMessage.keptBytes))
-        (isCut, encoding) = (unpacked?.isCut ?? (bytes.count < message.size), unpacked?.encoding)
+        isCut = unpacked?.isCut ?? (bytes.count < message.size)
+        encoding = unpacked?.encoding
     }
 
     /// Nil if it is binary.

@@ -260,7 +260,8 @@ extension Mutation {
             usesAMQP: true,
             didEnd: { state, result in
                 guard state.feed?.ticket == ticket else { return [] }
-                let (effects, moved) = (MessagesPanel.fail(after: result), state.feed?.sendBack?.result)
+                let effects = MessagesPanel.fail(after: result)
+                let moved = state.feed?.sendBack?.result
                 if let risk = try? result.get().atRisk.first {
                     return effects
                         + (moved.map { [.status(StatusMessage(outcome: .warning, text: "\($0.text); \(risk.clause)"))] }

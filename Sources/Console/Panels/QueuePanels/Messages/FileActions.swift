@@ -78,9 +78,8 @@ extension MessagesPanel {
         let key =
             state.panel == .messages && state.feed?.file == first.path
             ? state.keyName(of: .restoreAll) : "\(state.keyName(opening: .queues)) \(state.keyName(of: .copies))"
-        let (lead, hint) = (
-            "\(Figures.messages(count)) \(count == 1 ? "exists" : "exist") only in ", "  \(key) restores"
-        )
+        let lead = "\(Figures.messages(count)) \(count == 1 ? "exists" : "exist") only in "
+        let hint = "  \(key) restores"
         return lead + TextWidth.cutMiddle(place, max(12, state.panelSize.columns - 6 - lead.count - hint.count)) + hint
     }
 }
@@ -124,7 +123,8 @@ struct CountTaken: Request {
 extension Mutation {
     /// Moves the held messages and then the rest of their queue to a file, and opens that file.
     fileprivate static func take(_ feed: MessageFeed, to copy: QueueCopy) -> Mutation {
-        let (queue, held) = (copy.queue, feed.log.all.map(\.message))
+        let queue = copy.queue
+        let held = feed.log.all.map(\.message)
         var whole = MoveOrder(from: queue, to: .file(copy.path))
         whole.safetyCopies = copy.directory
         let order = whole.listing(held, waiting: feed.hold?.waiting ?? 0)

@@ -43,7 +43,9 @@ package struct MessageFeed: Sendable {
     package var page: MessagePage?
 
     init(_ order: ReadOrder, _ ticket: Ticket, filter: MessageSelection, at now: Duration) {
-        (self.order, self.ticket, touchedAt) = (order, ticket, now)
+        self.order = order
+        self.ticket = ticket
+        touchedAt = now
         // A reading that begins in the past waits for the user at its first message.
         let follows =
             switch order {
@@ -70,7 +72,8 @@ package struct MessageFeed: Sendable {
     var hasUnread: Bool { isHolding && hold?.isReading == false && hold?.waiting ?? 0 > 0 }
 
     package mutating func receive(_ messages: [ReadMessage], _ status: TailStatus?) {
-        (phase, tail) = (.running, status)
+        phase = .running
+        tail = status
         guard let last = messages.last else { return }
         if let first = offsets?.first ?? messages[0].offset, let latest = last.offset { offsets = (first, latest) }
         isAsking = false
@@ -193,7 +196,8 @@ extension MessageFeed {
             let text = "Unroutable messages count as routed while this tail runs: publishers do not get them back."
             return RowDescription(text: text, role: .warning)
         }
-        let (count, leftOut) = (tail?.plan.bindings.count ?? 0, tail?.plan.leftOut ?? 0)
+        let count = tail?.plan.bindings.count ?? 0
+        let leftOut = tail?.plan.leftOut ?? 0
         let onward = leftOut == 0 ? nil : "Messages that go only to other exchanges are not shown."
         guard count > 0 else {
             let cause = "No queue is bound\(order.key.isEmpty ? "" : " with this key"), so nothing is copied."

@@ -79,7 +79,10 @@ final class MessageFeedWorker: Worker {
     private let contents = Mutex(Contents())
 
     /// The mover has the AMQP addresses; it reads messages too if it is a ``MessageReading``.
-    init(_ context: BrokerServices) { (reader, post) = (context.mover as? any MessageReading, context.post) }
+    init(_ context: BrokerServices) {
+        reader = context.mover as? any MessageReading
+        post = context.post
+    }
 
     /// Ends the running reading, and lets no other begin.
     func close() { stop(upTo: .max) }

@@ -10,7 +10,11 @@ struct MessageFilterPrompt: PanelDialog {
 
     let hints: [KeyHint] = []
 
-    init(_ log: MessageLog) { (before, marks, field) = (log.filter, log.marks, TextField(text: log.filter.text)) }
+    init(_ log: MessageLog) {
+        before = log.filter
+        marks = log.marks
+        field = TextField(text: log.filter.text)
+    }
 
     private var parsed: Result<MessageSelection, Form.Problem> {
         Result { () throws(Form.Problem) in try Form.selection(field.text, field: .selection) }

@@ -46,7 +46,9 @@ package struct MessageLog: Sendable {
     var follows: Bool { didSet { if follows { cursor = max(0, rows.count - 1) } } }
 
     init(follows: Bool, forgets: Bool, filter: MessageSelection) {
-        (self.follows, self.forgets, self.filter) = (follows, forgets, filter)
+        self.follows = follows
+        self.forgets = forgets
+        self.filter = filter
     }
 
     package var selected: Entry? { rows.indices.contains(cursor) ? rows[cursor] : nil }
@@ -152,8 +154,10 @@ package struct MessageLog: Sendable {
 
     /// Lists the kept messages anew. The selection goes to the nearest one that is listed.
     private mutating func rearrange(_ change: (Entry) -> Entry?) {
-        let (all, number) = (all.compactMap(change), selected?.number ?? 0)
-        (rows, hidden) = ([], [])
+        let all = all.compactMap(change)
+        let number = selected?.number ?? 0
+        rows = []
+        hidden = []
         for entry in all { if filter.matches(entry.message) { rows.append(entry) } else { hidden.append(entry) } }
         cursor = (follows ? nil : rows.firstIndex { $0.number >= number }) ?? max(0, rows.count - 1)
         settle()

@@ -26,7 +26,9 @@ package struct MessagePage: Sendable {
     init(_ message: ReadMessage, _ source: Source, clock local: LocalClock) {
         let body = ShownBody(message)
         let formats = BodyFormat.fitting(body)
-        (self.source, self.formats, format) = (source, formats, formats.first { $0 == source.format } ?? formats[0])
+        self.source = source
+        self.formats = formats
+        format = formats.first { $0 == source.format } ?? formats[0]
         func clock(_ seconds: Int) -> String { local.dayAndTime(Double(seconds)) }
         addPath(of: message, clock: clock)
         // The path has said what these headers mean. They come last, in case someone looks for them.
@@ -116,13 +118,17 @@ package struct MessagePage: Sendable {
                 indent + TextWidth.of(text) <= source.width
             {
                 lines.append(line)
-                (line, part, columns) = ([], String(repeating: " ", count: indent), indent)
+                line = []
+                part = String(repeating: " ", count: indent)
+                columns = indent
             }
             for character in text {
                 let width = TextWidth.of(String(character))
                 if columns + width > source.width, columns > indent {
                     lines.append(line + [(part, role)])
-                    (line, part, columns) = ([], String(repeating: " ", count: indent), indent)
+                    line = []
+                    part = String(repeating: " ", count: indent)
+                    columns = indent
                 }
                 part.append(character)
                 columns += width

@@ -26,7 +26,8 @@ package struct MessagesPanel: BackgroundPanel {
         guard let feed = state.feed, feed.isActive, feed.file == nil else { return nil }
         // The key that stops is meant for a move that runs.
         if feed.isQueue, state[QueuesPanel.self].move != nil { return nil }
-        let (name, stop) = (feed.order.target.name, state.keyName(of: .stopMove))
+        let name = feed.order.target.name
+        let stop = state.keyName(of: .stopMove)
         let line =
             feed.isQueue
             ? "holding \((feed.hold?.held ?? 0).grouped) of \(name)  :messages shows them  \(stop) puts them back"

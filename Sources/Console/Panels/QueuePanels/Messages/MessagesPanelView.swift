@@ -21,7 +21,8 @@ struct MessagesLayout {
         page = (0..<size.rows).dropFirst().dropLast()
         let side: Rect
         if size.columns >= 110 {
-            (side, preview) = (whole.share(0, of: 2), whole.share(1, of: 2))
+            side = whole.share(0, of: 2)
+            preview = whole.share(1, of: 2)
         } else {
             side = size.rows >= ListLayout.previewHeight ? whole.top(max(size.rows / 2, Self.standardBody)) : whole
             preview = side.rows < whole.rows ? whole.below(side.rows) : nil
@@ -31,7 +32,8 @@ struct MessagesLayout {
         groups = groupRows > 0 ? side.below(box.rows) : nil
         let list = TitledBox.inside(box).below(2)
         let count = max(0, list.rows - (list.rows >= 8 ? 2 : 1))
-        (rows, words) = (list.row..<list.row + count, list.below(count))
+        rows = list.row..<list.row + count
+        words = list.below(count)
     }
 
     /// The width of the lines of a message.
@@ -155,7 +157,8 @@ enum MessagesPanelView {
 
     /// Fills the canvas with the heads and the rows.
     private static func drawRows(_ feed: MessageFeed, _ state: any PanelContext, top: Int, _ canvas: inout Canvas) {
-        let (log, end) = (feed.log, canvas.size.columns - 1)
+        let log = feed.log
+        let end = canvas.size.columns - 1
         let shown = log.rows.dropFirst(top).prefix(max(0, canvas.size.rows - 1))
         // The latest messages count too, so that the columns do not move with every message.
         let measured = shown + log.rows.suffix(20)
@@ -190,7 +193,8 @@ enum MessagesPanelView {
     private static func drawGroups(
         _ feed: MessageFeed, _ state: any PanelContext, in area: Rect, _ canvas: inout Canvas
     ) {
-        let (log, rows) = (feed.log, area.rows - 2)
+        let log = feed.log
+        let rows = area.rows - 2
         TitledBox(
             "By \(log.grouping.title)", count: Figures.part(rows, of: log.groups.count),
             key: state.keyName(of: .switchToGroups), note: "\(state.keyName(of: .groupBy)) groups by something else",
@@ -198,7 +202,8 @@ enum MessagesPanelView {
         ).drawBorder(in: area, &canvas)
         let top = RowWindow.top(previous: 0, selected: log.groupCursor, visible: rows, count: log.groups.count)
         canvas.draw(in: area.inset(columns: 1, rows: 1)) { canvas in
-            let (meter, figure) = (canvas.size.columns / 8, (log.groups.first?.count ?? 0).grouped.count)
+            let meter = canvas.size.columns / 8
+            let figure = (log.groups.first?.count ?? 0).grouped.count
             for (row, group) in log.groups.dropFirst(top).prefix(rows).enumerated() {
                 canvas.putMeter(Double(group.count) / Double(log.rows.count), column: 1, row: row, width: meter)
                 canvas.put(group.count.grouped, .text, endingAt: meter + 2 + figure, row: row)

@@ -113,7 +113,8 @@ package struct QueueCopy: Hashable, Sendable {
     private func deleteIfEmpty(_ context: BrokerServices, _ tally: inout MoveTally) async throws(EndpointError)
         -> String?
     {
-        let (endpoint, start) = (context.endpoint, ContinuousClock.now)
+        let endpoint = context.endpoint
+        let start = ContinuousClock.now
         let lag = try await endpoint.capabilities().statisticsInterval
         var emptySince: ContinuousClock.Instant?
         // A consumer may get a message at any moment, and no count would show it in time.

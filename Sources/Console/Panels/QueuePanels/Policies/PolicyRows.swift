@@ -32,7 +32,8 @@ enum PolicyRows {
     private static let maxMatches = 20_000
 
     static func rows(_ policies: [PolicyInfo], _ monitor: MonitorState) -> [Row<ListedPolicy>] {
-        let (all, queues) = (monitor.policies.value ?? [], monitor.everyQueue.value)
+        let all = monitor.policies.value ?? []
+        let queues = monitor.everyQueue.value
         let matched = queues.flatMap { $0.items.count * all.count <= maxMatches ? $0.items : nil } ?? []
         var budget = Pattern.Budget()
         return policies.map { policy in

@@ -25,7 +25,8 @@ enum LinkConsumers {
     }
 
     private static func line(_ found: QueueLinks.Found) -> ObjectDetail.Line {
-        let (link, connection) = (found.link, found.connection)
+        let link = found.link
+        let connection = found.connection
         return .row(
             cells(
                 link.name ?? Figures.notProvided, Figures.count(link.credit), Figures.count(link.deliveryCount),

@@ -27,17 +27,20 @@ private struct NewQueue {
         }
         if let length = try Self.number(fields[.maxLength], of: "messages") {
             // The default, drop-head, would discard messages that their publishers take for delivered.
-            (arguments["x-max-length"], arguments["x-overflow"]) = (.integer(length), "reject-publish")
+            arguments["x-max-length"] = .integer(length)
+            arguments["x-overflow"] = "reject-publish"
         }
         arguments["x-message-ttl"] = try Self.number(fields[.messageTTL], of: "seconds").map { .integer($0 * 1_000) }
         if fields[.deadLetterQueue].isOn {
             let name = id.name + ".dlq"
             try Form.check(name: name, field: .name, what: "the dead-letter queue")
             // The default exchange reaches every queue by its name, so no exchange or binding is needed.
-            (arguments["x-dead-letter-exchange"], arguments["x-dead-letter-routing-key"]) = ("", .string(name))
+            arguments["x-dead-letter-exchange"] = ""
+            arguments["x-dead-letter-routing-key"] = .string(name)
             // Without these a quorum queue may lose dead letters (https://www.rabbitmq.com/docs/quorum-queues#dead-lettering).
             if type == .quorum {
-                (arguments["x-dead-letter-strategy"], arguments["x-overflow"]) = ("at-least-once", "reject-publish")
+                arguments["x-dead-letter-strategy"] = "at-least-once"
+                arguments["x-overflow"] = "reject-publish"
             }
             // A dead letter arrives with its failed deliveries, so RabbitMQ 4's default limit would drop it at the first look.
             let noLimit: [String: JSONValue] =

@@ -21,7 +21,8 @@ struct QueueFamily: Sendable {
         let listed = Set(rows.map(\.item.id))
         var families: [QueueID: QueueFamily] = [:]
         let heads = rows.filter { row in
-            let (id, words) = (row.item.id, row.item.id.name.split { ".-_:".contains($0) })
+            let id = row.item.id
+            let words = row.item.id.name.split { ".-_:".contains($0) }
             for word in words.dropFirst() where retryWords.contains(word) || deadWords.contains(word) {
                 let head = QueueID(vhost: id.vhost, name: String(id.name[..<word.startIndex].dropLast()))
                 guard listed.contains(head) else { continue }

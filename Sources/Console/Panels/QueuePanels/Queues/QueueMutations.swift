@@ -96,7 +96,8 @@ extension BlastRadius {
     }
 
     package static func deleting(_ queue: QueueInfo, effects: SideEffects = SideEffects.empty) -> BlastRadius {
-        let (ready, unacked) = (queue.messagesReady, queue.messagesUnacknowledged)
+        let ready = queue.messagesReady
+        let unacked = queue.messagesUnacknowledged
         return BlastRadius(
             lostMessages: both(ready, unacked).map { $0.addingReportingOverflow($1).partialValue &+ queue.heldBack },
             // RabbitMQ accepts `if-empty` and `if-unused` for classic queues only.

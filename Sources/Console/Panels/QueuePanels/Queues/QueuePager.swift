@@ -27,7 +27,9 @@ struct QueuePager: ListArranger {
     func request(orderedBy order: ListOrder, _ state: any PanelContext) -> QueuePageRequest? {
         guard localOrder(order) == nil else { return nil }
         var request = state.pageRequest
-        (request.sort, request.descending, request.page) = (Self.fields[order.key], order.isDescending, 1)
+        request.sort = Self.fields[order.key]
+        request.descending = order.isDescending
+        request.page = 1
         return request
     }
 
@@ -84,7 +86,8 @@ struct QueuePager: ListArranger {
 
     func summary(_ scope: ListScope, _ state: any PanelContext) -> [(String, ThemeRole)] {
         guard let page = state.monitor.queues.value else { return [] }
-        let (list, filter) = (state.list, Filter<QueueInfo>(unchecked: state.list.filter))
+        let list = state.list
+        let filter = Filter<QueueInfo>(unchecked: state.list.filter)
         let isLocal = filter.hasLocalPart || (!list.filter.isEmpty && state.pageRequest.nameFilter.isEmpty)
         var parts: [(String, ThemeRole)] = []
         if scope.isWhole {

@@ -5,7 +5,8 @@ struct QueuePath: Sendable {
     /// A path needs every queue and binding of the vhost. On a larger broker that is not read for a look at one queue.
     static let maxQueues = 2_000
     static let interval = Duration.seconds(60)
-    fileprivate static let (maxDepth, maxBranches) = (4, 12)
+    fileprivate static let maxDepth = 4
+    fileprivate static let maxBranches = 12
 
     private(set) var lines: [ObjectDetail.Line] = []
     private let topology: VhostTopology
@@ -116,9 +117,8 @@ struct QueuePath: Sendable {
             }
             return
         }
-        let (targets, through) = (
-            routes.flatMap(\.queues).map(\.wrappedValue).distinctNames, exchange.isEmpty ? "" : " through \(exchange)"
-        )
+        let targets = routes.flatMap(\.queues).map(\.wrappedValue).distinctNames
+        let through = exchange.isEmpty ? "" : " through \(exchange)"
         if targets.isEmpty {
             let isKnown = routes.allSatisfy(\.isComplete)
             add(

@@ -27,11 +27,15 @@ package final class QueueRow: Sendable {
         self.family = family
         backlogTrend = context.history.trend(of: queue.id)
         isPurgePending = context.pendingPurges.contains(queue.id)
-        (id, self.queue, points) = (queue.id, queue, context.history.queue(queue.id))
+        id = queue.id
+        self.queue = queue
+        points = context.history.queue(queue.id)
         // A row of a counted list gets its newest point when it is read, after the list.
         seenAt = max(context.listedAt, context.readAt?[id] ?? .zero)
-        (unackedLimit, problems) = (UnackedLimit(queue.consumerDetails), context.problems[.queue(id)])
-        (purpose, uncounted) = (context.log.roles[id] ?? .work, context.log.uncounted[id])
+        unackedLimit = UnackedLimit(queue.consumerDetails)
+        problems = context.problems[.queue(id)]
+        purpose = context.log.roles[id] ?? .work
+        uncounted = context.log.uncounted[id]
     }
 
     /// That of its worst problem.
@@ -96,10 +100,11 @@ package final class QueueContext {
     package init(_ state: any PanelContext) {
         let monitor = state.monitor
         pendingPurges = monitor.pendingPurges
-        (history, listedAt, readAt) = (
-            monitor.history, monitor.queues.sampledAt ?? monitor.time, monitor.counted?.readAt
-        )
-        (log, problems) = (monitor.problems, state.problems)
+        history = monitor.history
+        listedAt = monitor.queues.sampledAt ?? monitor.time
+        readAt = monitor.counted?.readAt
+        log = monitor.problems
+        problems = state.problems
     }
 }
 

@@ -11,11 +11,17 @@ private struct QueueColumn {
         _ plain: Column<QueueInfo>, by sortField: QueueSortField? = nil,
         _ adding: (Column<QueueRow>) -> Column<QueueRow> = { $0 }
     ) {
-        (self.plain, self.sortField, shown) = (plain, sortField, adding(plain.reading { $0.queue }))
+        self.plain = plain
+        self.sortField = sortField
+        shown = adding(plain.reading { $0.queue })
     }
 
     /// A column that needs the queue's history, so that neither the broker nor the monitor can sort or filter by it.
-    init(ofRow shown: Column<QueueRow>) { (plain, sortField, self.shown) = (.searched { _ in nil }, nil, shown) }
+    init(ofRow shown: Column<QueueRow>) {
+        plain = .searched { _ in nil }
+        sortField = nil
+        self.shown = shown
+    }
 }
 
 /// Queues as rows of a list.
@@ -142,7 +148,8 @@ enum QueueRows {
     static let sortFields = all.filter(\.shown.isShown).map(\.sortField)
 
     static func rows(_ queues: [QueueInfo], _ state: any PanelContext) -> [Row<QueueRow>] {
-        let (selected, consumers) = (state.monitor.queue.value?.id, state.monitor.queue.value?.consumerDetails)
+        let selected = state.monitor.queue.value?.id
+        let consumers = state.monitor.queue.value?.consumerDetails
         let context = QueueContext(state)
         let showsVhost = state.monitor.showsVhost || queues.contains { $0.vhost !== queues[0].vhost }
         let rows = queues.map { queue in
@@ -188,7 +195,8 @@ enum QueueRows {
             let figures = queues.compactMap(figure)
             return figures.isEmpty && !rows.isEmpty ? nil : figures.reduce(0, &+)
         }
-        let (ready, unacked) = (sum { $0.messagesReady }, sum { $0.messagesUnacknowledged })
+        let ready = sum { $0.messagesReady }
+        let unacked = sum { $0.messagesUnacknowledged }
         return "ready \(Figures.count(ready))  unacked \(Figures.count(unacked))"
     }
 

@@ -23,7 +23,8 @@ extension RowDescription {
 
     /// Why messages wait although nothing is wrong; nil if there is no such reason.
     private static func purpose(_ row: QueueRow) -> String? {
-        let (queue, rules) = (row.queue, QueueRules(row.queue))
+        let queue = row.queue
+        let rules = QueueRules(row.queue)
         switch row.purpose {
         case .delay:
             let time = rules.messageTTL.map { Figures.age(.milliseconds($0)) } ?? "until they expire"

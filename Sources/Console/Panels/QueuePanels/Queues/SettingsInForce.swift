@@ -18,7 +18,8 @@ struct SettingsInForce {
     init(_ queue: QueueInfo, _ policies: [PolicyInfo]) {
         let entries = Self.arguments(of: queue) + Self.policySettings(of: queue, policies)
         func widest(_ texts: [String]) -> Int { texts.reduce(0) { max($0, TextWidth.of($1)) } }
-        let (names, values) = (widest(entries.map(\.name)), min(24, widest(entries.map { "\($0.value)" })))
+        let names = widest(entries.map(\.name))
+        let values = min(24, widest(entries.map { "\($0.value)" }))
         for entry in entries {
             let cells = [
                 TextWidth.padRight(entry.name, names), TextWidth.padRight("\(entry.value)", values), entry.origin,
@@ -71,11 +72,13 @@ struct SettingsInForce {
         let limiting = policies.first { $0.isOperator && $0.holds(for: queue) }
         return (queue.effectivePolicyDefinition ?? [:]).sorted { $0.key < $1.key }.map { name, value in
             let wanted = own?.definition[name]
-            var (origin, ref) = (Self.policies(of: queue), own?.ref)
+            var origin = Self.policies(of: queue)
+            var ref = own?.ref
             if let limiting, wanted != value, limiting.definition[name] == value {
                 // The operator policy overrides the value of the other policy.
                 let instead = wanted.map { ", instead of \($0)" } ?? ""
-                (origin, ref) = ("operator policy \(limiting.name)\(instead)", limiting.ref)
+                origin = "operator policy \(limiting.name)\(instead)"
+                ref = limiting.ref
             } else if let own, wanted == value {
                 origin = "policy \(own.name)"
             }

@@ -94,7 +94,8 @@ struct FirstOffset: Sendable {
     init(_ stream: QueueID) { self.stream = stream }
 
     mutating func found(_ offset: Result<Int?, EndpointError>, at now: Duration) {
-        (answer, dueAt) = ((offset, now), now + Self.interval)
+        answer = (offset, now)
+        dueAt = now + Self.interval
     }
 }
 

@@ -60,7 +60,8 @@ struct ConsumerTimeout: Rule {
     var clients: [Client] { client.map { [$0] } ?? [] }
 
     var summary: String {
-        let (name, timeout) = (client?.name ?? "its consumer", timeoutSeconds.asAge)
+        let name = client?.name ?? "its consumer"
+        let timeout = timeoutSeconds.asAge
         return hasTimedOut
             ? "\(name) exceeded the consumer timeout of \(timeout), and is processing the same message again"
             : "\(name) has held a message for \(heldSeconds.asAge), and is about to exceed the consumer timeout of \(timeout)"

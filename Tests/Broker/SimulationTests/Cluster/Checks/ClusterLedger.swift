@@ -153,7 +153,10 @@ final class ClusterLedger {
         copy.firstConsumer = (consumer.tag, delivery.node.number)
         if ClusterTopology.queue(copy.queue)?.isMirrored == true {
             // The consumer continues with a new leader, which may not know what the old one has delivered.
-            if delivery.reign != consumer.reign { (consumer.reign, consumer.lastNumbers) = (delivery.reign, [:]) }
+            if delivery.reign != consumer.reign {
+                consumer.reign = delivery.reign
+                consumer.lastNumbers = [:]
+            }
             if delivery.reign == nil { return nil }
         }
         let message = copy.message

@@ -78,7 +78,8 @@ final class ClusterNode: ClusterTransport {
         upNodes = []
         isInMinority = false
         reigns = [:]
-        (isTickPlanned, alarmAt) = (false, nil)
+        isTickPlanned = false
+        alarmAt = nil
         var cluster = ClusterConfiguration(
             node: number, names: world.nodes.map(\.name), incarnation: incarnation, transport: self)
         cluster.snapshotEntries = world.weather.snapshotEntries
@@ -87,7 +88,10 @@ final class ClusterNode: ClusterTransport {
         configuration.clockOffset = startedAt + skew
         configuration.cluster = cluster
         configuration.maxSlice = world.weather.maxSlice
-        if world.weather.keepsNothingWarm { (configuration.warmBytes, configuration.snapshotSliceBytes) = (0, 300) }
+        if world.weather.keepsNothingWarm {
+            configuration.warmBytes = 0
+            configuration.snapshotSliceBytes = 300
+        }
         let node = Node(configuration, now: instant)
         node.plantedFault = world.fault?.inNode
         node.wake = { [unowned self] in planTick() }

@@ -80,43 +80,73 @@ struct ClusterWeather {
     /// A world in which the checks notice this fault soon.
     init(_ random: inout SplitMix64, for fault: ClusterFault) {
         self.init(&random)
-        (features, favoursTransactions) = ([], false)
+        features = []
+        favoursTransactions = false
         switch fault {
         case .earlierPolicies:
             // Restarts with many slices of policies still to do.
-            (features, maxSlice, tickMicroseconds, crashes) = ([.policies], 1, 1000, 6)
+            features = [.policies]
+            maxSlice = 1
+            tickMicroseconds = 1000
+            crashes = 6
         case .roomPromisedTwice: features = [.keptDeadLetters]
-        case .droppedForCommit: (features, favoursTransactions) = ([.overflow], true)
+        case .droppedForCommit:
+            features = [.overflow]
+            favoursTransactions = true
         case .forgottenVote:
             // Two nodes stand for election at once, one of them with a slow disk. The other wins and is cut off, and
             // its voter crashes and forgets the vote: then the slow node asks for that vote too.
             nodes = 3
             lossiness = 0
             latencies = [3000]
-            (tickMicroseconds, syncMicroseconds) = (100, 300)
-            (calmMilliseconds, crashes, partitions, resets) = (300, 6, 0, 0)
-            (pauses, slowDisks, laggards) = (0, 0, 1)
-            (ambushPercent, coupPercent) = (0, 60)
+            tickMicroseconds = 100
+            syncMicroseconds = 300
+            calmMilliseconds = 300
+            crashes = 6
+            partitions = 0
+            resets = 0
+            pauses = 0
+            slowDisks = 0
+            laggards = 1
+            ambushPercent = 0
+            coupPercent = 60
             isHardOnLeaders = true
             isBackAtOnce = true
         case .truncatedCommit:
             // Many late messages, and leaders that crash once these have arrived.
             nodes = 3
             lossiness = 200
-            (calmMilliseconds, crashes, partitions, resets) = (60, 6, 4, 0)
+            calmMilliseconds = 60
+            crashes = 6
+            partitions = 4
+            resets = 0
         case .unmirroredConfirm:
             // Leaders that only clients can reach, until a mirror leads; and leaders that do not come back.
             nodes = 3
-            (calmMilliseconds, crashes, partitions) = (200, 2, 6)
-            (pauses, resets) = (0, 0)
+            calmMilliseconds = 200
+            crashes = 2
+            partitions = 6
+            pauses = 0
+            resets = 0
         case .forgottenPreparation:
             // Nodes that are taken for dead while they commit.
             nodes = 3
-            (calmMilliseconds, crashes, partitions, resets) = (600, 0, 1, 0)
-            (pauses, slowDisks, ambushPercent, coupPercent, commitAmbushPercent) = (0, 0, 0, 0, 0)
+            calmMilliseconds = 600
+            crashes = 0
+            partitions = 1
+            resets = 0
+            pauses = 0
+            slowDisks = 0
+            ambushPercent = 0
+            coupPercent = 0
+            commitAmbushPercent = 0
             // A slow disk and a fast network: most of a commit lies between its preparation and its settlement.
-            (lossiness, latencies, tickMicroseconds, syncMicroseconds) = (0, [100], 100, 10_000)
-            (favoursTransactions, commitBreakPercent) = (true, 50)
+            lossiness = 0
+            latencies = [100]
+            tickMicroseconds = 100
+            syncMicroseconds = 10_000
+            favoursTransactions = true
+            commitBreakPercent = 50
         case .unmarkedRedelivery:
             // Homes that crash with the transactions of other nodes, which send them again.
             favoursTransactions = true

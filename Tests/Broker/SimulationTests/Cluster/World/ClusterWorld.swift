@@ -72,7 +72,8 @@ final class ClusterWorld {
         }
         plan(.mishap, after: random.nanoseconds(upToMicroseconds: weather.calmMilliseconds * 1000))
         try runUntil { actionsLeft <= 0 }
-        (isEnding, isStormy) = (true, false)
+        isEnding = true
+        isStormy = false
         try end()
     }
 
@@ -146,7 +147,8 @@ final class ClusterWorld {
     }
 
     func link(_ one: UInt32, _ other: UInt32) -> ClusterLink {
-        let (low, high) = (min(one, other), max(one, other))
+        let low = min(one, other)
+        let high = max(one, other)
         guard let link = links.first(where: { $0.low.number == low && $0.high.number == high }) else {
             preconditionFailure("there is no link \(low)-\(high)")
         }

@@ -76,7 +76,8 @@ extension ClassicQueue {
 extension [ClosedRange<UInt64>] {
     /// Whether a range contains a number; the ranges ascend.
     func hold(_ number: UInt64) -> Bool {
-        var (low, high) = (0, count)
+        var low = 0
+        var high = count
         while low < high {
             let middle = (low + high) / 2
             if self[middle].upperBound < number { low = middle + 1 } else { high = middle }

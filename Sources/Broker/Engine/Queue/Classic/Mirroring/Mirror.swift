@@ -61,7 +61,8 @@ final class Mirror {
         if kind == .mirrorBegin {
             guard let begin = MirrorBegin(payload) else { throw .malformed }
             abandon()
-            (leader, self.header) = (peer, header)
+            leader = peer
+            self.header = header
             hasBegun = true
             self.begin(begin)
             return

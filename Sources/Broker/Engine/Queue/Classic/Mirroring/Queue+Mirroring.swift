@@ -86,7 +86,9 @@ extension Queue {
         classic.endLeading(isDone: false)
         if unackedCount > 0 { mirrors.disownDeliveries() }
         relayedUnacked += unackedCount
-        (unackedCount, unackedBytes, unackedPersistentBytes) = (0, 0, 0)
+        unackedCount = 0
+        unackedBytes = 0
+        unackedPersistentBytes = 0
         termFlag ^= QueueEntry.oddTerm
         classic.discardReady()
         classic.dropRejected()

@@ -99,7 +99,8 @@ struct HeldDeliveries: ~Copyable {
         if guess < UInt64(blocks.count - first), blocks[first + Int(guess)].number == number {
             return first + Int(guess)
         }
-        var (low, high) = (first, blocks.count)
+        var low = first
+        var high = blocks.count
         while low < high {
             let middle = (low + high) / 2
             if blocks[middle].number < number { low = middle + 1 } else { high = middle }

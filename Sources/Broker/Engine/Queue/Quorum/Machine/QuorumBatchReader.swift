@@ -19,8 +19,12 @@ struct QuorumBatchHeader {
             let incarnation = reader.uint64(), let first = reader.uint64(), let floor = reader.uint64(),
             let time = reader.uint64(), first >= 1, first < QuorumBatch.numberLimit
         else { return nil }
-        (self.node, self.count, self.incarnation) = (node, count, incarnation)
-        (self.first, self.floor, self.time) = (first, floor, time)
+        self.node = node
+        self.count = count
+        self.incarnation = incarnation
+        self.first = first
+        self.floor = floor
+        self.time = time
     }
 }
 
@@ -44,7 +48,10 @@ struct QuorumCommand {
         guard let rawKind = reader.uint8(), let kind = QuorumBatch.Kind(rawValue: rawKind), let flags = reader.uint8(),
             let small = reader.uint16(), let size = reader.uint32()
         else { return nil }
-        (self.kind, self.flags, self.small, self.size) = (kind, flags, small, size)
+        self.kind = kind
+        self.flags = flags
+        self.small = small
+        self.size = size
         offset = place + QuorumBatch.commandBytes
         switch kind {
         case .enqueue: byteCount = Int(size) + (flags & QuorumBatch.Flags.expires != 0 ? 8 : 0)

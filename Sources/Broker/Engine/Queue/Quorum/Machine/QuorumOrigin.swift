@@ -55,7 +55,8 @@ final class QuorumOrigin {
     }
 
     func answer(to number: UInt64) -> Stored? {
-        var (low, high) = (0, stored.count)
+        var low = 0
+        var high = stored.count
         while low < high {
             let middle = (low + high) / 2
             if stored[middle].number < number { low = middle + 1 } else { high = middle }
@@ -94,7 +95,8 @@ final class QuorumOrigin {
 
     @inline(__always)
     private func place(of id: UInt64) -> Int {
-        var (low, high) = (0, consumers.count)
+        var low = 0
+        var high = consumers.count
         while low < high {
             let middle = (low + high) / 2
             if consumers[middle].id < id { low = middle + 1 } else { high = middle }

@@ -173,7 +173,10 @@ private struct QuorumSnapshotReader {
     private var piece: [UInt8] = []
     private var slot: UInt32?
 
-    init(_ snapshot: UnsafeRawBufferPointer) { (size, reader) = (snapshot.count, ByteReader(snapshot)) }
+    init(_ snapshot: UnsafeRawBufferPointer) {
+        size = snapshot.count
+        reader = ByteReader(snapshot)
+    }
 
     var isAtEnd: Bool { reader.remaining == 0 }
 

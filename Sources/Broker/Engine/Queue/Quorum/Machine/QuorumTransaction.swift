@@ -44,7 +44,9 @@ struct QuorumOutboxItem {
         self.init(
             transaction: transaction, isPersistent: flags.isPersistent, lifetime: lifetime == .max ? nil : lifetime,
             isDeadLetter: flags.isDeadLetter)
-        (settlement, offset, byteCount) = (flags.settlement, place + Self.headerBytes, Int(size))
+        settlement = flags.settlement
+        offset = place + Self.headerBytes
+        byteCount = Int(size)
         guard end - offset >= byteCount else { return nil }
     }
 

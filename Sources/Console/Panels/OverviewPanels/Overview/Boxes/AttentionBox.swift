@@ -103,7 +103,8 @@ struct AttentionBox: BoxView {
         let cut = TextWidth.cutDistinct(names, name, among: state[OverviewPanel.self].dashboard.queueNames)
         for (place, line) in shown.enumerated() {
             let isOld = state.showsOldFigures || line.problem.freshness != .current
-            let (area, role) = (slots[place].area, isOld ? .stale : line.severity.role)
+            let area = slots[place].area
+            let role = isOld ? .stale : line.severity.role
             canvas.put(line.severity.sign, role, column: 0, row: area.row)
             canvas.put(cut[place], role, column: 2, row: area.row, cell: name, alignsRight: false)
             let (start, limit) = height == 2 ? (width < 100 ? 0 : 4, width) : (name + 4, end - 1)

@@ -19,7 +19,10 @@ struct BoxColumn<Item> {
 
     /// A column that draws its cells itself.
     init(_ head: String, width: Int, need: Int, draw: @escaping (Item, Rect, inout Canvas) -> Void) {
-        (self.head, self.width, self.need, self.draw) = (head, max(width, TextWidth.of(head)), need, draw)
+        self.head = head
+        self.width = max(width, TextWidth.of(head))
+        self.need = need
+        self.draw = draw
     }
 
     static func text(_ head: String, need: Int, _ text: @escaping (Item) -> Phrase) -> BoxColumn {
@@ -31,7 +34,8 @@ struct BoxColumn<Item> {
     /// A column as wide as the longest figure, so that it does not move.
     static func number(_ head: String, need: Int, _ text: @escaping (Item) -> Phrase) -> BoxColumn {
         var column = Self.text(head, need: need, text)
-        (column.width, column.alignsRight) = (max(5, column.width), true)
+        column.width = max(5, column.width)
+        column.alignsRight = true
         return column
     }
 

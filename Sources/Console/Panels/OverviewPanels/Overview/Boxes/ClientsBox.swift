@@ -3,7 +3,10 @@ struct ClientsBox: BoxView {
     private let state: any PanelContext
     private let channels: [ChannelInfo]
 
-    init(_ state: any PanelContext) { (self.state, channels) = (state, state[OverviewPanel.self].dashboard.clients) }
+    init(_ state: any PanelContext) {
+        self.state = state
+        channels = state[OverviewPanel.self].dashboard.clients
+    }
 
     var wantedRows: Int { 1 + channels.count }
     var targets: [ObjectRef] { channels.map { .channel($0.name) } }

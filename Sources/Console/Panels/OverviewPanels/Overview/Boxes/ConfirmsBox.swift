@@ -4,7 +4,10 @@ struct ConfirmsBox: BoxView {
     private let summary: ConfirmSummary?
     let wantedRows = 3
 
-    init(_ state: any PanelContext) { (self.state, summary) = (state, ConfirmSummary(state.monitor)) }
+    init(_ state: any PanelContext) {
+        self.state = state
+        summary = ConfirmSummary(state.monitor)
+    }
 
     var isStale: Bool { state.monitor.channels.isStale }
 
@@ -15,7 +18,8 @@ struct ConfirmsBox: BoxView {
     }
 
     func draw(_ slots: [Slot], _ canvas: inout Canvas) {
-        let (monitor, size) = (state.monitor, canvas.size)
+        let monitor = state.monitor
+        let size = canvas.size
         if let alarm = monitor.blockingAlarm {
             let lines = TextWidth.wrap("A \(alarm) alarm blocks all publishers", size.columns, limit: size.rows)
             for (row, line) in lines.enumerated() { canvas.put(line, .warning, column: 0, row: row) }

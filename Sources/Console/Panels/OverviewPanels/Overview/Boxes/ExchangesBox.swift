@@ -11,7 +11,10 @@ struct ExchangesBox: BoxView {
     private let state: any PanelContext
     private let routes: [Dashboard.Route]
 
-    init(_ state: any PanelContext) { (self.state, routes) = (state, state[OverviewPanel.self].dashboard.routes) }
+    init(_ state: any PanelContext) {
+        self.state = state
+        routes = state[OverviewPanel.self].dashboard.routes
+    }
 
     var wantedRows: Int { max(1, rows(withBranches: Self.maxBranches)) }
     var targets: [ObjectRef] { routes.map { .exchange($0.exchange.id) } }
@@ -30,12 +33,14 @@ struct ExchangesBox: BoxView {
         var spare = size.rows - heights.reduce(0, +)
         for place in heights.indices
         where spare > 0 && rows(of: routes[place], withBranches: limit + 1) > heights[place] {
-            (heights[place], spare) = (heights[place] + 1, spare - 1)
+            heights[place] = heights[place] + 1
+            spare = spare - 1
         }
         let (targets, last) = (targets, targets.firstIndex { $0 == selected } ?? 0)
         var top = 0
         while top < last, heights[top...last].reduce(0, +) > size.rows { top += 1 }
-        var (slots, row) = ([Slot](), 0)
+        var slots = [Slot]()
+        var row = 0
         for place in heights.indices.dropFirst(top) where row < size.rows {
             let area = Rect(column: 0, row: row, columns: size.columns, rows: min(heights[place], size.rows - row))
             slots.append(Slot(ref: targets[place], area: area))
@@ -61,10 +66,12 @@ struct ExchangesBox: BoxView {
         let end = canvas.size.columns - (sparkline > 0 ? sparkline + 2 : 0)
 
         for (place, route) in shown.enumerated() {
-            let (exchange, area) = (route.exchange, slots[place].area)
+            let exchange = route.exchange
+            let area = slots[place].area
             let problem = state.problems[slots[place].ref].first?.severity.role
             let isIdle = (exchange.publishIn?.rate ?? 0) == 0
-            let (name, vhost) = (slots[place].ref.name, state.monitor.showsVhost ? exchange.vhost : "")
+            let name = slots[place].ref.name
+            let vhost = state.monitor.showsVhost ? exchange.vhost : ""
             let type = exchange.name.isEmpty || end < 30 ? "" : exchange.type ?? ""
             canvas.put(
                 [(name, problem ?? (isIdle ? .dim : .title)), (vhost, .dim), (type, .dim)], row: area.row,
@@ -102,7 +109,8 @@ struct ExchangesBox: BoxView {
             listed.map(\.target.name), max(1, room - (keys > 0 ? keys + 2 : 0)),
             among: state[OverviewPanel.self].dashboard.queueNames)
         for (line, branch) in listed.enumerated() {
-            let (row, flows) = (area.row + 1 + line, (branch.rate ?? 0) > 0)
+            let row = area.row + 1 + line
+            let flows = (branch.rate ?? 0) > 0
             var pen = canvas.put(line == branches.count - 1 ? "└" : "├", .dim, column: 0, row: row)
             if keys > 0 {
                 canvas.put(branch.keys, .dim, column: 2, row: row, cell: keys, alignsRight: false)

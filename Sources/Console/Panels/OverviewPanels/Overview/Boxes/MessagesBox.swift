@@ -28,7 +28,8 @@ struct MessagesBox: BoxView {
 
     func draw(_ slots: [Slot], _ canvas: inout Canvas) {
         if let absence = monitor.overview.absence { return canvas.putEmpty(absence) }
-        let (area, axis) = (Rect(canvas.size), state.trafficAxis)
+        let area = Rect(canvas.size)
+        let axis = state.trafficAxis
         if let gap = monitor.ratesGap {
             let words = TextWidth.wrap("No rates: " + gap, area.columns, limit: 2)
             for (row, line) in words.enumerated() { canvas.put(line, .dim, column: 0, row: row) }

@@ -24,7 +24,9 @@ struct NodesBox: BoxView {
     func slots(_ size: Size, selected: ObjectRef?) -> [Slot] {
         guard size.rows > 0 else { return [] }
         let across = max(1, min((nodes.count + size.rows - 1) / size.rows, size.columns / Self.minWidth))
-        let (targets, room, width) = (targets, across * size.rows, (size.columns + 2) / across)
+        let targets = targets
+        let room = across * size.rows
+        let width = (size.columns + 2) / across
         let top = max(0, (targets.firstIndex { $0 == selected } ?? 0) - room + 1)
         return targets.dropFirst(top).prefix(room).enumerated().map { place, ref in
             Slot(ref: ref, area: Rect(column: place % across * width, row: place / across, columns: width - 2, rows: 1))
@@ -53,7 +55,8 @@ struct NodesBox: BoxView {
         let facts = shown.map { self.facts($0, context, isWide: width >= 60) }
         let widths = (facts.first ?? []).indices.map { place in facts.widest { $0[place] } }
         for (place, node) in shown.enumerated() {
-            let (area, condition) = (slots[place].area, context.state(of: node))
+            let area = slots[place].area
+            let condition = context.state(of: node)
             let role = NodeRows.alarms(node).isEmpty ? condition?.role ?? .dim : .critical
             let sign = role == .critical ? "✖" : role == .warning ? "▲" : role == .dim ? "○" : "●"
             canvas.put(sign, role == .text ? .good : role, column: area.column, row: area.row)
@@ -67,9 +70,11 @@ struct NodesBox: BoxView {
                 continue
             }
             // The facts take what they need, but leave a part for the meter.
-            var (meter, count) = (area.endColumn - pen - (width < 60 ? 0 : 7), 0)
+            var meter = area.endColumn - pen - (width < 60 ? 0 : 7)
+            var count = 0
             while count < widths.count, meter - widths[count] - 2 >= (count == 0 ? 0 : width / 5) {
-                (meter, count) = (meter - widths[count] - (count == 0 ? 1 : 3), count + 1)
+                meter = meter - widths[count] - (count == 0 ? 1 : 3)
+                count = count + 1
             }
             // A long meter says no more than a short one.
             meter = min(meter, 30)

@@ -6,7 +6,10 @@ struct QueuesBox: BoxView {
     private let state: any PanelContext
     private let queues: [QueueRow]
 
-    init(_ state: any PanelContext) { (self.state, queues) = (state, state[OverviewPanel.self].dashboard.queues) }
+    init(_ state: any PanelContext) {
+        self.state = state
+        queues = state[OverviewPanel.self].dashboard.queues
+    }
 
     /// The border, the longest name, and the figures that matter most at the panel's width.
     var wantedColumns: Int {

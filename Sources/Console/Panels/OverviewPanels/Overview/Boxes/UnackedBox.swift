@@ -8,7 +8,10 @@ struct UnackedBox: BoxView {
     private let state: any PanelContext
     private let queues: [QueueRow]
 
-    init(_ state: any PanelContext) { (self.state, queues) = (state, state[OverviewPanel.self].dashboard.unacked) }
+    init(_ state: any PanelContext) {
+        self.state = state
+        queues = state[OverviewPanel.self].dashboard.unacked
+    }
 
     var wantedRows: Int { max(1, queues.count) }
     var targets: [ObjectRef] { queues.map { .queue($0.id) } }
@@ -36,7 +39,8 @@ struct UnackedBox: BoxView {
     }
 
     func draw(_ slots: [Slot], _ canvas: inout Canvas) {
-        let (width, top) = (canvas.size.columns, chartRows(canvas.size))
+        let width = canvas.size.columns
+        let top = chartRows(canvas.size)
         let label = state.pageRequest.vhost == nil ? "unacked" : "all vhosts"
         Plot([state.traffic(label, ofBroker.map(Double.init), .unacked, \.unacknowledged)], .count).draw(
             in: Rect(canvas.size).top(top), axis: state.trafficAxis, &canvas)
@@ -45,7 +49,8 @@ struct UnackedBox: BoxView {
         }
         let shown = slots.compactMap { slot in queues.first { $0.id == slot.ref.id } }
         let waits = shown.map { silence($0, isWide: width >= 48) }
-        let (count, wait) = (shown.widest(\.unackedText), waits.widest { $0 })
+        let count = shown.widest(\.unackedText)
+        let wait = waits.widest { $0 }
         let room = width - count - 2 - (wait > 0 ? wait + 1 : 0)
         let meter = shown.contains { $0.prefetch != nil } ? Self.minMeter : 0
         let name = max(1, min(shown.widest(\.id.name), room - meter))
