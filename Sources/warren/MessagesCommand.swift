@@ -150,7 +150,9 @@ struct MessagesCommand: Subcommand {
             let context = parts.count == 2 && !parts[0].isEmpty ? parts[0] : nil
             let name = parts[parts.count - 1]
             if name.isEmpty { throw Failure("--to requires a queue name", .usage) }
-            if context == nil, toVhost == nil, name === queue { throw Failure("--to must name another queue", .usage) }
+            if context == nil, toVhost == nil, name.exact == queue.exact {
+                throw Failure("--to must name another queue", .usage)
+            }
             var other: RemoteTarget?
             if let context {
                 do {

@@ -22,7 +22,8 @@ extension ManagementAPI {
 
     func exchange(_ request: APIRequest) async throws -> APIReply {
         let id = try id(request)
-        return try .json(try await all(endpoint.exchanges, vhost: id.vhost).first { $0.name === id.name }.orNotFound())
+        return try .json(
+            try await all(endpoint.exchanges, vhost: id.vhost).first { $0.name.exact == id.name.exact }.orNotFound())
     }
 
     private struct ExchangeBody: Decodable {
@@ -55,7 +56,7 @@ extension ManagementAPI {
     /// An exchange of the broker's own, such as "amq.topic", may be declared again as it is.
     private func redeclare(builtIn id: ObjectID, _ settings: ExchangeSettings) async throws -> APIReply {
         let exchanges = try await all(endpoint.exchanges, vhost: id.vhost)
-        guard !id.name.isEmpty, let known = exchanges.first(where: { $0.name === id.name }) else {
+        guard !id.name.isEmpty, let known = exchanges.first(where: { $0.name.exact == id.name.exact }) else {
             throw APIFailure.reservedName
         }
         guard known.type == settings.type, known.durable == settings.durable, known.autoDelete == settings.autoDelete,
@@ -184,7 +185,7 @@ extension ManagementAPI {
         if source == "amq.default" { source = "" }
         var bindings: [BindingInfo] = []
         _ = try await exists { bindings = try await endpoint.bindings(isQueue ? .toQueue(id) : .toExchange(id)) }
-        return bindings.filter { $0.source === source }.listed
+        return bindings.filter { $0.source.exact == source.exact }.listed
     }
 
     /// The binding that the path names by its `properties_key`. That key is percent-encoded itself, and clients encode

@@ -15,7 +15,7 @@ extension ManagementAPI {
     func setPolicy(_ request: APIRequest) async throws -> APIReply {
         let id = try request.object()
         let body = try request.json([String: JSONValue].self)
-        guard try await endpoint.vhosts().contains(where: { $0.name === id.vhost }) else {
+        guard try await endpoint.vhosts().contains(where: { $0.name.exact == id.vhost.exact }) else {
             throw APIFailure.noVhost
         }
         let policy = try policy(of: body, id)
@@ -36,8 +36,8 @@ extension ManagementAPI {
     }
 
     private func find(_ id: ObjectID) async throws -> PolicyInfo? {
-        guard try await endpoint.vhosts().contains(where: { $0.name === id.vhost }) else { return nil }
-        return try await endpoint.policies(vhost: id.vhost).first { $0.name === id.name }
+        guard try await endpoint.vhosts().contains(where: { $0.name.exact == id.vhost.exact }) else { return nil }
+        return try await endpoint.policies(vhost: id.vhost).first { $0.name.exact == id.name.exact }
     }
 
     /// The policy that a body describes. Fields of the wrong type are refused as RabbitMQ does; the endpoint checks the

@@ -35,7 +35,9 @@ extension ManagementAPI {
         var vhost = try request.json(VhostMetadata.self)
         vhost.name = try request.parameter("vhost")
         let tracing = try request.json(TracingBody.self).tracing
-        let known = try await endpoint.settings([.vhost], vhost: nil, name: nil).vhosts.first { $0.name === vhost.name }
+        let known = try await endpoint.settings([.vhost], vhost: nil, name: nil).vhosts.first {
+            $0.name.exact == vhost.name.exact
+        }
         vhost.defaultQueueType = vhost.defaultQueueType ?? known?.defaultQueueType
         var settings = [Setting.vhost(vhost)]
         // The user who makes a vhost may do everything in it, as in RabbitMQ.
@@ -77,7 +79,8 @@ extension ManagementAPI {
     func clearLimit(_ request: APIRequest) async throws -> APIReply {
         let kind: Setting.Kind = request.parameters["vhost"] == nil ? .userLimit : .vhostLimit
         let name = try request.parameter("name")
-        try await endpoint.clear(try await settings(kind, of: request).map(\.id).filter { $0.detail === name })
+        try await endpoint.clear(
+            try await settings(kind, of: request).map(\.id).filter { $0.detail.exact == name.exact })
         return .done
     }
 
@@ -120,7 +123,9 @@ extension ManagementAPI {
         return try await endpoint.settings(
             [.vhostLimit, .operatorPolicy], vhost: request.parameters["vhost"], name: nil
         )
-        .parameters.filter { (component == nil || $0.component == component) && (name == nil || $0.name === name) }
+        .parameters.filter {
+            (component == nil || $0.component == component) && (name == nil || $0.name.exact == name.exact)
+        }
     }
 
     func parameters(_ request: APIRequest) async throws -> APIReply { try .json(try await findParameters(request)) }

@@ -121,7 +121,7 @@ extension ManagementAPI {
     func topicPermission(_ request: APIRequest) async throws -> APIReply {
         let exchange = request.parameters["exchange"]
         let found = try await settings(.topicPermission, of: request).topicPermissions
-            .filter { exchange == nil || $0.exchange === exchange }
+            .filter { exchange == nil || $0.exchange.exact == exchange.exact }
         guard !found.isEmpty else { throw APIFailure.notFound }
         return try .json(found)
     }

@@ -114,7 +114,7 @@ struct ManagementAPI: Sendable {
     /// The vhost. Throws 404 if there is none of this name.
     @discardableResult
     func find(vhost name: String) async throws -> VhostInfo {
-        try await endpoint.vhosts().first { $0.name === name }.orNotFound()
+        try await endpoint.vhosts().first { $0.name.exact == name.exact }.orNotFound()
     }
 
     // MARK: Connections, channels, consumers
@@ -149,7 +149,7 @@ struct ManagementAPI: Sendable {
     }
 
     private func connections(ofUser user: String) async throws -> [ConnectionInfo] {
-        try await all(endpoint.connections, vhost: nil).filter { $0.user === user }
+        try await all(endpoint.connections, vhost: nil).filter { $0.user.exact == user.exact }
     }
 
     func channelsOfConnection(_ request: APIRequest) async throws -> APIReply {

@@ -13,7 +13,7 @@ package final class ConnectionHooks: Hashable, Sendable {
     }
 
     /// Closures cannot be compared, so only the same object is equal.
-    package static func == (left: ConnectionHooks, right: ConnectionHooks) -> Bool { left === right }
+    package static func == (left: ConnectionHooks, right: ConnectionHooks) -> Bool { left.exact == right.exact }
     /// By identity, like `==`.
     package func hash(into hasher: inout Hasher) { hasher.combine(ObjectIdentifier(self)) }
 }

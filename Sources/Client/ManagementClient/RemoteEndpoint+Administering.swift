@@ -63,7 +63,7 @@ extension RemoteEndpoint {
         if key == nil {
             let listed: [BindingInfo] = try await get(path, Self.title(binding), tag: "management")
             key =
-                listed.first { $0.routingKey === binding.routingKey && $0.arguments == binding.arguments }?
+                listed.first { $0.routingKey.exact == binding.routingKey.exact && $0.arguments == binding.arguments }?
                 .propertiesKey
         }
         guard let key else { throw .notFound(Self.title(binding)) }

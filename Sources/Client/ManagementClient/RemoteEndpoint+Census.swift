@@ -60,7 +60,7 @@ extension RemoteEndpoint: QueueCounting {
     private func completed(_ census: QueueCounts, vhost: String?) async throws(EndpointError) -> QueueCounts {
         let nodes = census.answeringNodes
         var others: [QueueCounts.Entry]
-        if let last = recent.withLock({ $0.others }), last.vhost === vhost, last.beside == nodes,
+        if let last = recent.withLock({ $0.others }), last.vhost.exact == vhost.exact, last.beside == nodes,
             .now - last.at < QueueCounts.missingNodesInterval
         {
             others = last.entries
@@ -90,7 +90,7 @@ extension RemoteEndpoint: QueueCounting {
         {
             return .failure(.init(reason: "there are too many vhosts to check the user's permissions"))
         }
-        let open = Set(all.filter { !$0.isClosed && (vhost == nil || $0.name === vhost) }.map(\.name.exact))
+        let open = Set(all.filter { !$0.isClosed && (vhost == nil || $0.name.exact == vhost.exact) }.map(\.name.exact))
         guard !open.isEmpty else { return .failure(.init(reason: "the user has no permission in this vhost")) }
         do throws(MetricsScraper.Failure) {
             guard capabilities.product == .lavinMQ, scraper.addresses.named.isEmpty else {

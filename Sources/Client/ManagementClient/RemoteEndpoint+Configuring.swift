@@ -16,8 +16,8 @@ extension RemoteEndpoint: Configuring {
         }
         return found.filter { setting in
             let id = setting.id
-            return kinds.contains(id.kind) && (vhost == nil || !id.kind.isOfVhost || id.vhost === vhost)
-                && (name == nil || id.name === name)
+            return kinds.contains(id.kind) && (vhost == nil || !id.kind.isOfVhost || id.vhost.exact == vhost.exact)
+                && (name == nil || id.name.exact == name.exact)
         }.sorted { $0.id.order < $1.id.order }
     }
 
@@ -105,7 +105,7 @@ extension RemoteEndpoint: Configuring {
                     "the change", reason: "the management API cannot name the default exchange here; use rabbitmqctl")
             case .userLimit where id.detail == nil, .vhostLimit where id.detail == nil:
                 let limits = try await settings([id.kind], vhost: nil, name: id.name).map(\.id)
-                try await clear(limits.filter { $0.vhost === id.vhost })
+                try await clear(limits.filter { $0.vhost.exact == id.vhost.exact })
             default: try await remove(id.path, id.description, tag: id.kind.tag)
             }
         }
@@ -116,7 +116,7 @@ extension RemoteEndpoint: Configuring {
     /// - Throws: `forbidden` without the tag policymaker.
     package func runtimeParameters(vhost: String?) async throws(EndpointError) -> [ParameterInfo] {
         let all: [ParameterInfo] = try await get("/api/parameters", "the list of parameters", tag: "policymaker")
-        return all.filter { vhost == nil || $0.vhost === vhost }
+        return all.filter { vhost == nil || $0.vhost.exact == vhost.exact }
     }
 
     /// Stores a parameter. The broker refuses one whose component belongs to no enabled plugin.

@@ -68,7 +68,8 @@ extension RemoteEndpoint {
         let isAll = page.isWhole && request.nameFilter.isEmpty
         let settings: [QueueID: QueueInfo]
         // Only a new list tells whether a missing queue was deleted.
-        if let last = recent.withLock({ $0.settings }), last.vhost === vhost, .now - last.at < Self.settingsLifetime,
+        if let last = recent.withLock({ $0.settings }), last.vhost.exact == vhost.exact,
+            .now - last.at < Self.settingsLifetime,
             !isAll || last.queues.keys.allSatisfy(listed.contains)
         {
             settings = last.queues

@@ -48,7 +48,9 @@ final class BrokerTarget: MoveTarget, @unchecked Sendable {
     }
 
     func put(_ place: Placement, properties: UnsafeRawBufferPointer, body: UnsafeRawBufferPointer, for run: MoveRun) {
-        let known = template.flatMap { $0.exchange === place.exchange && $0.key == place.key ? $0.value : nil }
+        let known = template.flatMap {
+            $0.exchange.exact == place.exchange.exact && $0.key == place.key ? $0.value : nil
+        }
         let value = known ?? PublishTemplate(exchange: place.exchange, key: place.key)
         template = (place.exchange, place.key, value)
         channel.publish(value, properties: properties, body: body)

@@ -108,7 +108,7 @@ struct TargetRoom {
         gauge.bytes = length.bytes ?? (count == 0 ? 0 : max(gauge.bytes, Int(min(grown, 0x1p62))))
         let hasOtherPublishers = gauges[request.queue.name.exact] != nil && count > gauge.count
         gauge.count = count
-        gauge.hasConsumers = length.hasConsumers && request.queue.name !== source
+        gauge.hasConsumers = length.hasConsumers && request.queue.name.exact != source.exact
         if request.capacity.dropsHead, gauge.hasConsumers || hasOtherPublishers {
             sharedQueues.insert(request.queue.name.exact)
         }

@@ -29,7 +29,7 @@ package struct QueueLinks: Hashable, Sendable {
             for connection in connections.prefix(maxConnections) {
                 do throws(EndpointError) {
                     links.found += try await endpoint.sessions(of: connection.name).flatMap(\.outgoing)
-                        .filter { $0.queue === queue.name }.map { Found(connection: connection, link: $0) }
+                        .filter { $0.queue.exact == queue.name.exact }.map { Found(connection: connection, link: $0) }
                 } catch .notFound {
                     // The connection has closed since it was listed.
                 }

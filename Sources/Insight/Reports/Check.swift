@@ -51,7 +51,7 @@ package struct Check {
         for await news in states {
             if let news { monitor = news } else { isOver = true }
             if let error = monitor.status.error, monitor.capabilities == nil { throw error }
-            if let vhost, monitor.vhosts.value?.contains(where: { $0.name === vhost }) == false {
+            if let vhost, monitor.vhosts.value?.contains(where: { $0.name.exact == vhost.exact }) == false {
                 throw EndpointError.notFound("vhost '\(vhost)'")
             }
             let unread = unread(in: Verdict(monitor.problems, vhost: vhost), monitor)

@@ -46,7 +46,7 @@ extension RecordingWriter {
                 if case .refused(let error) = monitor.status { throw error }
                 if case .unreachable(let error) = monitor.status, monitor.capabilities == nil { throw error }
                 if let vhost, !hasFoundVhost, let vhosts = monitor.vhosts.value {
-                    guard vhosts.contains(where: { $0.name === vhost }) else {
+                    guard vhosts.contains(where: { $0.name.exact == vhost.exact }) else {
                         throw EndpointError.notFound("vhost '\(vhost)'")
                     }
                     hasFoundVhost = true

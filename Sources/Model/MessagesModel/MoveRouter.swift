@@ -201,7 +201,7 @@ package struct MoveRouter: Sendable {
         let names = Set(
             address.origins.map { origin -> ExactName? in
                 switch origin {
-                case .queue(let name, let vhost): vhost == nil || vhost === topology.vhost ? name.exact : nil
+                case .queue(let name, let vhost): vhost == nil || vhost.exact == topology.vhost.exact ? name.exact : nil
                 case .routed: onlyQueue(reachedBy: address.exchange, address.keys, topology)
                 }
             })

@@ -133,7 +133,8 @@ extension String {
 extension QueueID {
     /// A name for a file with messages of this queue, and of no other: "orders.dlq-20261228T091500Z".
     package func fileName(at time: Date) -> String {
-        let mark = vhost == "/" && name.asFileName === name ? "" : "-" + "\(vhost)\n\(name)".stableHash.suffix(6)
+        let mark =
+            vhost == "/" && name.asFileName.exact == name.exact ? "" : "-" + "\(vhost)\n\(name)".stableHash.suffix(6)
         return "\(name.asFileName)\(mark)-\(time.formatted(.iso8601.dateSeparator(.omitted).timeSeparator(.omitted)))"
     }
 }

@@ -12,7 +12,7 @@ extension VhostTopology {
             let own = paths[name.exact] ?? []
             if route(from: name, keys: nil).passesPlugin || exchange.type == "headers" { return true }
             return own.contains { binding in
-                guard exchange.type == "fanout" || binding.routingKey !== queue else { return false }
+                guard exchange.type == "fanout" || binding.routingKey.exact != queue.exact else { return false }
                 return exchange.bindings.contains {
                     leadsElsewhere($0, than: queue) && $0.overlaps(binding, in: exchange)
                 }
@@ -36,7 +36,7 @@ extension VhostTopology {
         let reached =
             binding.destinationType == .queue
             ? [binding.destination] : route(from: binding.destination, keys: nil).queues.map(\.wrappedValue)
-        return reached.contains { $0 !== queue && !$0.hasPrefix(TailOrder.queuePrefix) }
+        return reached.contains { $0.exact != queue.exact && !$0.hasPrefix(TailOrder.queuePrefix) }
     }
 }
 
@@ -44,7 +44,7 @@ extension BindingInfo {
     /// Whether one routing key can match both bindings.
     fileprivate func overlaps(_ other: BindingInfo, in exchange: RoutingExchange) -> Bool {
         switch exchange.type {
-        case "direct": routingKey === other.routingKey
+        case "direct": routingKey.exact == other.routingKey.exact
         case "topic": TopicOverlap.patterns(routingKey, other.routingKey)?.isEmpty != true
         default: true
         }

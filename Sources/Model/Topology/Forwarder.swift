@@ -105,7 +105,7 @@ package struct Forwarder: Hashable, Sendable {
     package func consumes(_ queue: QueueID) -> Bool {
         guard let source, source.isLocal else { return false }
         if source.isQueue { return source.id == queue }
-        guard kind == .exchangeLink, let exchange = destination?.id, queue.vhost === source.id.vhost else {
+        guard kind == .exchangeLink, let exchange = destination?.id, queue.vhost.exact == source.id.vhost.exact else {
             return false
         }
         // RabbitMQ names the queue after both exchanges, with the cluster's name between them.

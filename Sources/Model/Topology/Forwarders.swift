@@ -75,18 +75,21 @@ package struct Forwarders: Sendable {
 
     /// The stored value of a parameter, which may hold passwords.
     package func value(of component: String, _ id: ObjectID) -> JSONValue? {
-        parameters.first { $0.component == component && $0.vhost === id.vhost && $0.name === id.name }?.value
+        parameters.first {
+            $0.component == component && $0.vhost.exact == id.vhost.exact && $0.name.exact == id.name.exact
+        }?.value
     }
 
     /// Sets a parameter, or clears it if its value is null.
     package mutating func apply(_ parameter: ParameterInfo) {
         parameters.removeAll {
-            $0.component == parameter.component && $0.vhost === parameter.vhost && $0.name === parameter.name
+            $0.component == parameter.component && $0.vhost.exact == parameter.vhost.exact
+                && $0.name.exact == parameter.name.exact
         }
         let stored = parameter.value == .null ? [] : [parameter]
         parameters += stored
         guard parameter.component == Self.shovelComponent else { return }
-        shovels.removeAll { $0.id.vhost === parameter.vhost && $0.id.name === parameter.name }
+        shovels.removeAll { $0.id.vhost.exact == parameter.vhost.exact && $0.id.name.exact == parameter.name.exact }
         shovels += Forwarders(parameters: stored).shovels
     }
 
@@ -117,7 +120,8 @@ package struct Forwarders: Sendable {
             return []
         }
         guard case .array(let members)? = value(of: Self.upstreamSetComponent, ObjectID(vhost: vhost, name: set)) else {
-            return parameters.filter { $0.component == Self.upstreamComponent && $0.vhost === vhost }.map(\.name)
+            return parameters.filter { $0.component == Self.upstreamComponent && $0.vhost.exact == vhost.exact }.map(
+                \.name)
         }
         return members.compactMap { if case .object(let fields) = $0 { fields["upstream"]?.stringValue } else { nil } }
     }

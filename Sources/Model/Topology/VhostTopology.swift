@@ -18,7 +18,9 @@ package final class VhostTopology: Sendable {
         self.vhost = vhost
         self.broker = broker
         routing = RoutingTable(queues: queues.map(\.id), exchanges: exchanges, bindings: bindings, policies: index)
-        self.queues = Dictionary(queues.filter { $0.vhost === vhost }.map { ($0.name.exact, index.applied(to: $0)) }) {
+        self.queues = Dictionary(
+            queues.filter { $0.vhost.exact == vhost.exact }.map { ($0.name.exact, index.applied(to: $0)) }
+        ) {
             $1
         }
     }
@@ -80,7 +82,7 @@ package final class VhostTopology: Sendable {
     package func bindings(to name: String, isQueue: Bool) -> [BindingInfo] {
         guard !isQueue else { return routing.bindingsToQueue[QueueID(vhost: vhost, name: name)] ?? [] }
         return routing.exchanges.values.flatMap(\.bindings).filter {
-            $0.destinationType == .exchange && $0.destination === name
+            $0.destinationType == .exchange && $0.destination.exact == name.exact
         }.sorted { ($0.source, $0.routingKey) < ($1.source, $1.routingKey) }
     }
 
@@ -172,7 +174,7 @@ package final class VhostTopology: Sendable {
             var isQueue = false
         }
         var sources: [Object: [Object]] = [:]
-        for exchange in routing.exchanges.values where exchange.info.vhost === vhost {
+        for exchange in routing.exchanges.values where exchange.info.vhost.exact == vhost.exact {
             let next =
                 exchange.bindings.map { Object(name: $0.destination, isQueue: $0.destinationType == .queue) }
                 + (exchange.alternate.map { [Object(name: $0)] } ?? [])

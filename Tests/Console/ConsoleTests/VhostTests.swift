@@ -72,7 +72,7 @@ func twinVhosts() throws {
     }
     var state = try Fixture.console(monitor: monitor, panel: .queues)
     #expect(state.vhosts.count == 2)
-    for vhost in twins { #expect(!state.pick(vhost: vhost).isEmpty && state.pageRequest.vhost === vhost) }
+    for vhost in twins { #expect(!state.pick(vhost: vhost).isEmpty && state.pageRequest.vhost.exact == vhost.exact) }
 }
 
 @Test("marking a queue does not mark another whose name looks alike")

@@ -149,7 +149,7 @@ extension Node {
                 continue
             }
             let kept = keptPolicies[host.name] ?? []
-            for policy in host.policies.sorted where !kept.contains(where: { $0.name === policy.name }) {
+            for policy in host.policies.sorted where !kept.contains(where: { $0.name.exact == policy.name.exact }) {
                 _ = apply(.clearPolicy(virtualHost: host.name, name: policy.name), index: snapshot.index)
             }
             for queue in host.queuesByName.values.sorted(by: { $0.id < $1.id }) where !keptQueues.contains(queue.id) {

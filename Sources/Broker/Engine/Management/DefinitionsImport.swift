@@ -178,7 +178,9 @@ struct DefinitionsImport {
                 $0.name.hasPrefix("ha-") || $0.name.hasSuffix("-locator")
             }
             if !onlyPlaces { turn = .late }
-        } else if present.contains(where: { $0.policy === policy.name || $0.operatorPolicy === policy.name }) {
+        } else if present.contains(where: {
+            $0.policy.exact == policy.name.exact || $0.operatorPolicy.exact == policy.name.exact
+        }) {
             turn = .last
         } else if policy.definition[ExchangeArguments.alternate] != nil {
             turn = .late

@@ -153,7 +153,7 @@ extension EmbeddedEndpoint {
         guard lists.count > 1 else { return known }
         return known.map { vhost in
             var vhost = vhost
-            let parts = lists.joined().filter { $0.name === vhost.name }
+            let parts = lists.joined().filter { $0.name.exact == vhost.name.exact }
             vhost.messages = parts.map(\.messages).reduce(nil, sum)
             vhost.messagesReady = parts.map(\.messagesReady).reduce(nil, sum)
             vhost.messagesUnacknowledged = parts.map(\.messagesUnacknowledged).reduce(nil, sum)

@@ -95,7 +95,7 @@ extension EmbeddedEndpoint {
                 { queue in
                     // A classic queue's home knows all its consumers. Of a quorum queue each node knows only its own
                     // clients'.
-                    guard vhost == nil || queue.virtualHost.name === vhost,
+                    guard vhost == nil || queue.virtualHost.name.exact == vhost.exact,
                         queue.relayed == nil
                     else { return }
                     infos += queue.subscribed.map(node.info(of:))

@@ -10,7 +10,8 @@ extension EmbeddedEndpoint {
             if let vhost, node.topology.virtualHosts[vhost] == nil { return reply(.some(nil)) }
             reply(
                 .some(
-                    node.topology.sortedVirtualHosts.filter { vhost == nil || $0.name === vhost }.flatMap { host in
+                    node.topology.sortedVirtualHosts.filter { vhost == nil || $0.name.exact == vhost.exact }.flatMap {
+                        host in
                         host.policies.sorted.map { PolicyInfo($0, in: host.name) }
                     }))
         }
@@ -29,7 +30,9 @@ extension EmbeddedEndpoint {
     /// - Throws: `EndpointError.notFound` where there is none of that name.
     package func clearPolicy(vhost: String, name: String) async throws(EndpointError) {
         let resource = Self.title(policy: name, vhost)
-        guard try await policies(vhost: vhost).contains(where: { $0.name === name }) else { throw .notFound(resource) }
+        guard try await policies(vhost: vhost).contains(where: { $0.name.exact == name.exact }) else {
+            throw .notFound(resource)
+        }
         try await change(.clearPolicy(virtualHost: vhost, name: name), about: resource)
     }
 

@@ -18,7 +18,7 @@ struct SettingsCopy: Sendable {
 
     /// The settings as they count: with the users of the configuration, and without those of users that are gone.
     func list(_ kinds: [Setting.Kind], vhost: String? = nil, name: String? = nil) -> [Setting] {
-        let fixed = users.fixed.map(\.name).filter { name == nil || $0 === name }
+        let fixed = users.fixed.map(\.name).filter { name == nil || $0.exact == name.exact }
         func stored(_ kind: Setting.Kind, in table: SettingTable) -> [Setting] {
             table.list(kind, name: name).filter { !$0.id.kind.belongsToUser || has(user: $0.id.name) }
         }

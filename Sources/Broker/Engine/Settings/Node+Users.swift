@@ -31,13 +31,13 @@ extension Node {
 extension Users {
     /// A user of the configuration.
     func user(named name: String) -> UserInfo? {
-        fixed.first { $0.name === name }.map { UserInfo(administrator: $0.name, $0.hash) }
+        fixed.first { $0.name.exact == name.exact }.map { UserInfo(administrator: $0.name, $0.hash) }
     }
 
     /// A user's permission by the settings of a vhost. A user of the configuration may do everything, unless a stored
     /// permission says otherwise.
     func permission(of name: String, in vhost: String, _ settings: SettingTable, isStored: Bool) -> PermissionInfo? {
-        let isFixed = fixed.contains { $0.name === name }
+        let isFixed = fixed.contains { $0.name.exact == name.exact }
         if isStored || isFixed, case .permission(let permission)? = settings[.permission, name] { return permission }
         return isFixed ? PermissionInfo(user: name, vhost: vhost) : nil
     }

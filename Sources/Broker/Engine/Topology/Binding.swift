@@ -16,7 +16,7 @@ enum Destination: Hashable, Comparable {
 
     /// Names are compared by their bytes; see `ExactName`.
     static func == (left: Destination, right: Destination) -> Bool {
-        left.isQueue == right.isQueue && left.name === right.name
+        left.isQueue == right.isQueue && left.name.exact == right.name.exact
     }
 
     func hash(into hasher: inout Hasher) {

@@ -78,7 +78,7 @@ struct Policies {
     private var ranking = PolicyRanking<Policy>(.rabbitMQ3)
     private var operatorRanking = PolicyRanking<Policy>(.rabbitMQ3)
 
-    subscript(name: String) -> Policy? { sorted.first { $0.name === name } }
+    subscript(name: String) -> Policy? { sorted.first { $0.name.exact == name.exact } }
 
     /// Sets a policy, in place of one of the same name; returns whether that changes anything.
     mutating func set(_ policy: Policy) -> Bool {
@@ -93,7 +93,7 @@ struct Policies {
 
     /// Removes a policy; returns whether there was one.
     mutating func clear(_ name: String) -> Bool {
-        guard let place = sorted.firstIndex(where: { $0.name === name }) else { return false }
+        guard let place = sorted.firstIndex(where: { $0.name.exact == name.exact }) else { return false }
         sorted.remove(at: place)
         ranking.remove(name)
         version += 1

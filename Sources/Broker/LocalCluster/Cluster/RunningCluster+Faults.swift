@@ -84,7 +84,7 @@ extension RunningCluster: FaultInjecting {
         _ fault: LinkFault, into one: ClusterNode, _ other: ClusterNode
     ) throws(EndpointError) {
         let between = "\(one.name) – \(other.name)"
-        guard one !== other else {
+        guard one.exact != other.exact else {
             throw .refused("\(fault.rawValue) the link \(between)", reason: "a link has two ends")
         }
         links.change({ $0.has(one.number, other.number) }) { link in

@@ -113,15 +113,18 @@ extension RunningCluster: TimelineRecording {
                 // A disconnected node reported the leader as lost, but it still leads, without a new election.
                 let leader =
                     event.queue == nil
-                    ? metadataLeader : queues.first { $0.name === event.queue && $0.vhost === event.vhost }?.leader
+                    ? metadataLeader
+                    : queues.first { $0.name.exact == event.queue.exact && $0.vhost.exact == event.vhost.exact }?.leader
                 let isElected = all[place...].contains {
-                    $0.event.kind == .leaderElected && $0.event.queue === event.queue && $0.event.vhost === event.vhost
+                    $0.event.kind == .leaderElected && $0.event.queue.exact == event.queue.exact
+                        && $0.event.vhost.exact == event.vhost.exact
                 }
                 if leader == event.node, !isElected { continue }
             }
             let same = merged.lastIndex {
-                event.kind == .leaderLost && $0.event.kind == .leaderLost && $0.event.queue === event.queue
-                    && $0.event.vhost === event.vhost && $0.event.node == event.node && $0.event.term == event.term
+                event.kind == .leaderLost && $0.event.kind == .leaderLost && $0.event.queue.exact == event.queue.exact
+                    && $0.event.vhost.exact == event.vhost.exact && $0.event.node == event.node
+                    && $0.event.term == event.term
                     && event.at - $0.event.at < sameLossSpan
             }
             if let same {

@@ -168,7 +168,7 @@ struct MetricsReader {
         }
         guard lastVhost.isAllowed else { return nil }
         if expected >= entries.count || !queue.equals(entries[expected].id.name)
-            || entries[expected].id.vhost !== lastVhost.name
+            || entries[expected].id.vhost.exact != lastVhost.name.exact
         {
             let id = QueueID(vhost: lastVhost.name, name: queue.text)
             if let known = places[id] {
@@ -215,7 +215,7 @@ private struct Value {
     }
 
     func equals(_ other: String) -> Bool {
-        if hasEscapes { return text === other }
+        if hasEscapes { return text.exact == other.exact }
         var other = other
         return other.withUTF8 { $0.count == bytes.count && bytes.begins(with: UnsafeRawBufferPointer($0)) }
     }

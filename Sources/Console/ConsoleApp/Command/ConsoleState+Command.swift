@@ -29,7 +29,7 @@ extension ConsoleState {
         case .action(let action): return run(action)
         case .on(let action, let name): return run(action, on: name)
         case .vhost(let name):
-            if let known = monitor.vhosts.value, !known.contains(where: { $0.name === name }) {
+            if let known = monitor.vhosts.value, !known.contains(where: { $0.name.exact == name.exact }) {
                 let hint =
                     Spelling.didYouMean(name, among: known.map(\.name)) ?? "\(keyName(of: .pickVhost)) lists them all."
                 status = StatusMessage(

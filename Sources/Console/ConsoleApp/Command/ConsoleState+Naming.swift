@@ -6,7 +6,8 @@ extension ConsoleState {
     /// Opens the object that a command names, and performs the action on it.
     mutating func run(_ action: Action, on name: String) -> [Effect] {
         let listed = action.namedIn.map { panel in
-            panel.listing?.arranger.objects(named: name, monitor) ?? objects(in: panel).filter { $0.id.name === name }
+            panel.listing?.arranger.objects(named: name, monitor)
+                ?? objects(in: panel).filter { $0.id.name.exact == name.exact }
         }
         let found = listed.first { !$0.isEmpty } ?? action.namedIn.compactMap { unlisted(name, in: $0) }
         guard let target = found.first else {

@@ -36,7 +36,9 @@ struct ScreenFollower: Sendable {
         guard state.panel == .queues else { return nil }
         // A filter that only the broker's own page can answer waits for Enter: that page is expensive.
         if let field = state.typedFilter {
-            guard state.list.filterError == nil, field.text !== focus.filter?.text else { return focus.filter }
+            guard state.list.filterError == nil, field.text.exact != focus.filter?.text.exact else {
+                return focus.filter
+            }
             guard let typed = QueueFilter(field.text) else { return nil }
             return state.monitor.counted?.canApply(typed) == true ? typed : focus.filter
         }

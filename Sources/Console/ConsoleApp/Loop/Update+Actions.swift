@@ -51,7 +51,7 @@ extension ConsoleState {
     /// Lists the objects of a vhost, or of all vhosts. The old vhost's rows disappear and its open object is closed at
     /// once, so that no action can hit the old vhost under the name of the new one.
     mutating func pick(vhost: String?) -> [Effect] {
-        guard vhost !== pageRequest.vhost else { return [] }
+        guard vhost.exact != pageRequest.vhost.exact else { return [] }
         _ = leavePast()
         pageRequest.vhost = vhost
         pageRequest.page = 1

@@ -35,7 +35,7 @@ extension ConsoleState {
         if past.shownTime == nil {
             monitor = state
             // This state was requested before the vhost was changed: its lists belong to the old one.
-            if state.wantedQueues.vhost !== pageRequest.vhost { monitor.forgetLists() }
+            if state.wantedQueues.vhost.exact != pageRequest.vhost.exact { monitor.forgetLists() }
         }
         if state.endpoint != endpoint { cancelDialog(for: state.endpoint) }
         updateRows(hasSameLists: monitor.hasSameLists(as: before))

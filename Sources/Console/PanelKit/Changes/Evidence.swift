@@ -43,7 +43,7 @@ extension Mutation {
             return try await endpoint.everyExchange(vhost: id.vhost).contains { $0.id == id } == exists
         case .binding(let binding):
             return try await endpoint.bindings(binding.destinationScope).contains {
-                $0.source === binding.source && $0.routingKey === binding.routingKey
+                $0.source.exact == binding.source.exact && $0.routingKey.exact == binding.routingKey.exact
                     && $0.arguments == binding.arguments
             }
         case .policy(let policy): return try await endpoint.allPolicies(vhost: policy.vhost).contains(policy)
@@ -51,7 +51,7 @@ extension Mutation {
             let id = setting.id
             return try await endpoint.configuring.settings([id.kind], vhost: id.vhost, name: id.name).contains(setting)
         case .user(let name): return try await !endpoint.configuring.settings([.user], vhost: nil, name: name).isEmpty
-        case .vhost(let name): return try await endpoint.vhosts().contains { $0.name === name }
+        case .vhost(let name): return try await endpoint.vhosts().contains { $0.name.exact == name.exact }
         case .targetIsGone:
             _ = try await readBlastRadius(endpoint, .empty)
             return false

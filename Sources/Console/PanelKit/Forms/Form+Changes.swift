@@ -97,6 +97,6 @@ extension Form.Names {
 
     private static func names(_ objects: [ObjectID]?, in vhost: String?, _ fields: [Form.Field]) -> [String] {
         let vhost = vhost ?? fields[.vhost].text
-        return (objects ?? []).filter { $0.vhost === vhost }.map(\.name)
+        return (objects ?? []).filter { $0.vhost.exact == vhost.exact }.map(\.name)
     }
 }

@@ -12,7 +12,7 @@ extension BrokerSnapshot {
         isVersionAssumed = definitions.rabbitVersion == nil
         let unnamed = only ?? "/"
         readPolicies(definitions, unnamed: unnamed)
-        if let only { policies.removeAll { $0.vhost !== only } }
+        if let only { policies.removeAll { $0.vhost.exact != only.exact } }
         let index = PolicyIndex(policies, on: broker)
         let defaults = Dictionary((definitions.vhosts ?? []).map { ($0.name.exact, $0.defaultQueueType) }) { $1 }
         queues = (definitions.queues ?? []).map { declared in
@@ -59,8 +59,8 @@ extension BrokerSnapshot {
         addStandardExchanges()
         leftOut = index.leftOut
         guard let only else { return }
-        queues.removeAll { $0.vhost !== only }
-        exchanges.removeAll { $0.vhost !== only }
+        queues.removeAll { $0.vhost.exact != only.exact }
+        exchanges.removeAll { $0.vhost.exact != only.exact }
     }
 
     private mutating func readPolicies(_ definitions: BrokerDefinitions, unnamed: String) {

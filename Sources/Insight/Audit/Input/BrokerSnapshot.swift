@@ -61,7 +61,7 @@ package struct BrokerSnapshot: Sendable {
             try await survey.readTraffic(
                 endpoint, vhost: vhost, holdsMessages: overview.queueTotals.messages?.value != 0)
         }
-        let vhosts = try await endpoint.vhosts().filter { (vhost ?? $0.name) === $0.name }
+        let vhosts = try await endpoint.vhosts().filter { (vhost ?? $0.name).exact == $0.name.exact }
         let closed = vhosts.filter(\.isClosed)
         // An audit that has seen nothing must not say that all is well.
         guard closed.count < vhosts.count else {

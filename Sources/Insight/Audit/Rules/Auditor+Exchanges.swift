@@ -8,7 +8,7 @@ extension Auditor {
         let used = Set(
             queues.compactMap { queue in queue.deadLetterExchange.map { ObjectID(vhost: queue.id.vhost, name: $0) } }
                 + routing.exchanges.compactMap { id, exchange in
-                    exchange.alternate.flatMap { $0 === id.name ? nil : ObjectID(vhost: id.vhost, name: $0) }
+                    exchange.alternate.flatMap { $0.exact == id.name.exact ? nil : ObjectID(vhost: id.vhost, name: $0) }
                 })
         return routing.exchanges.values.filter { !$0.info.name.isEmpty }.flatMap { exchange in
             [alternate(of: exchange), used.contains(exchange.info.id) ? nil : unbound(exchange), transient(exchange)]
@@ -52,7 +52,7 @@ extension Auditor {
     private func alternate(of exchange: RoutingExchange) -> Finding? {
         let info = exchange.info
         // A policy for all exchanges applies to the alternate exchange too, and to the broker's own.
-        guard let name = exchange.alternate, name !== info.name,
+        guard let name = exchange.alternate, name.exact != info.name.exact,
             !info.name.hasPrefix("amq.") || !exchange.bindings.isEmpty,
             exchange.type != "fanout" || exchange.bindings.isEmpty
         else { return nil }

@@ -63,7 +63,7 @@ extension ActionLog {
     /// The directory for copies of a broker's messages. Each broker has its own, so that no copy is restored to another
     /// one by mistake. `broker` is the name of its context, or its first address.
     package func copies(of broker: String) -> String {
-        let name = broker.asFileName === broker ? broker : "\(broker.asFileName)-\(broker.stableHash)"
+        let name = broker.asFileName.exact == broker.exact ? broker : "\(broker.asFileName)-\(broker.stableHash)"
         return file.deletingLastPathComponent().appending(path: "copies/\(name)").path(percentEncoded: false)
     }
 

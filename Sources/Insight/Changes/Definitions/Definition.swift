@@ -34,11 +34,12 @@ package struct Definition: Hashable, Sendable {
         }
 
         package static func == (left: ID, right: ID) -> Bool {
-            left.kind == right.kind && left.vhost === right.vhost && left.names.elementsEqual(right.names) { $0 === $1 }
+            left.kind == right.kind && left.vhost.exact == right.vhost.exact
+                && left.names.elementsEqual(right.names) { $0.exact == $1.exact }
         }
 
         package static func < (left: ID, right: ID) -> Bool {
-            guard left.kind == right.kind, left.vhost === right.vhost else {
+            guard left.kind == right.kind, left.vhost.exact == right.vhost.exact else {
                 return (left.kind.rawValue, left.vhost.exact) < (right.kind.rawValue, right.vhost.exact)
             }
             return left.names.lexicographicallyPrecedes(right.names) { $0.exact < $1.exact }

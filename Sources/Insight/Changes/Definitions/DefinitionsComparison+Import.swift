@@ -63,7 +63,7 @@ extension DefinitionsComparison {
         for difference in sent {
             switch difference.item.content {
             case .setting(.vhost): break
-            case .setting(.user(let user)) where user.name !== broker.user?.name: first.append(.user(user))
+            case .setting(.user(let user)) where user.name.exact != broker.user?.name.exact: first.append(.user(user))
             case .setting(.permission(let may)): rest.permissions.add(may)
             case .setting(.topicPermission(let may)): rest.topicPermissions.add(may)
             case .setting(.globalParameter(let parameter)): rest.globalParameters.add(parameter)

@@ -55,7 +55,7 @@ package struct DefinitionsComparison: Hashable, Sendable {
         unexportedUsers = unexported
         let wanted = source.items(in: source.areOfOneVhost ? request.vhost : nil)
         let ids = Set(wanted.keys).union(present.keys.filter { source.has($0.kind) })
-            .filter { request.vhost == nil || $0.vhost === request.vhost }.sorted()
+            .filter { request.vhost == nil || $0.vhost.exact == request.vhost.exact }.sorted()
         if let vhost = request.vhost, ids.allSatisfy({ wanted[$0] == nil }) {
             throw .notBegun("the comparison", reason: "\(request.source.name) has nothing in vhost '\(vhost)'")
         }

@@ -52,7 +52,7 @@ extension SideEffectFinder {
             }
         case Forwarders.upstreamComponent where value == .null: try stop(try allLinks().filter { $0.id == id })
         // The broker restarts more links than the parameter belongs to.
-        case Forwarders.upstreamComponent: try stop(try allLinks().filter { $0.id.name === id.name })
+        case Forwarders.upstreamComponent: try stop(try allLinks().filter { $0.id.name.exact == id.name.exact })
         default: try stop(try allLinks())
         }
     }
@@ -155,11 +155,11 @@ extension SideEffectFinder {
     mutating func findForwarders(ofDeletedVhost vhost: String) throws(Part) {
         for exchange in try topology.exchanges(in: vhost) { try stop(try links(of: exchange)) }
         for shovel in try topology.forwarders().shovels {
-            if shovel.id.vhost === vhost {
-                let losesSource = shovel.source?.isLocal == true && shovel.source?.id.vhost === vhost
+            if shovel.id.vhost.exact == vhost.exact {
+                let losesSource = shovel.source?.isLocal == true && shovel.source?.id.vhost.exact == vhost.exact
                 if !losesSource { try stop([shovel]) }
             } else if [shovel.source, shovel.destination].contains(where: {
-                $0?.isLocal == true && $0?.id.vhost === vhost
+                $0?.isLocal == true && $0?.id.vhost.exact == vhost.exact
             }) {
                 warn(.shovelStalls(target: "vhost \(vhost)"), of: shovel.id.name)
             }

@@ -24,19 +24,19 @@ extension SideEffectFinder {
     mutating func clear(_ id: Setting.ID) throws(Part) {
         switch id.kind {
         case .operatorPolicy: try apply(.clearPolicy(ObjectID(vhost: id.vhost, name: id.name), isOperator: true))
-        case .user: closed += try topology.connections().filter { $0.user === id.name }
+        case .user: closed += try topology.connections().filter { $0.user.exact == id.name.exact }
         case .permission: try limitWriting(by: id.name, in: id.vhost, to: "")
         case .vhost, .topicPermission, .userLimit, .vhostLimit, .globalParameter, .tracing: break
         }
     }
 
     private func isConnected(_ user: String, to vhost: String) throws(Part) -> Bool {
-        try topology.connections().contains { $0.user === user && $0.vhost === vhost }
+        try topology.connections().contains { $0.user.exact == user.exact && $0.vhost.exact == vhost.exact }
     }
 
     private mutating func limitWriting(by user: String, in vhost: String, to expression: String) throws(Part) {
         guard expression != ".*", try isConnected(user, to: vhost),
-            let old = try topology.permissions(in: vhost).first(where: { $0.user === user })
+            let old = try topology.permissions(in: vhost).first(where: { $0.user.exact == user.exact })
         else { return }
         let names = try topology.exchanges(in: vhost).filter { $0.internal != true }.map {
             $0.name.isEmpty ? "amq.default" : $0.name
@@ -56,7 +56,7 @@ extension SideEffectFinder {
     /// The broker adds the default type to a declaration without one, and then finds it different from the existing queue.
     private mutating func setDefaultQueueType(_ type: String, in vhost: String) throws(Part) {
         guard type != "classic", try topology.broker().product == .rabbitMQ,
-            try topology.vhosts().contains(where: { $0.name === vhost && $0.defaultQueueType != type })
+            try topology.vhosts().contains(where: { $0.name.exact == vhost.exact && $0.defaultQueueType != type })
         else { return }
         for queue in try topology.queues(in: vhost) where queue.type == .classic && queue.durable == true {
             if queue.exclusive != true, queue.autoDelete != true { warn(.defaultQueueType, of: queue.name) }

@@ -291,7 +291,8 @@ struct SideEffectFinder {
             warnIfReplaced(old.policy, by: new.policy, on: queue.id)
             if old.definition["ha-mode"] != nil, new.definition["ha-mode"] == nil { warn(.mirrorsEnd, of: queue.name) }
             // A policy with ha-mode does not apply to a quorum queue at all.
-            if queue.type == .quorum, mirroring.contains(where: { $0.isOperator || new.policy === $0.name }) {
+            if queue.type == .quorum, mirroring.contains(where: { $0.isOperator || new.policy.exact == $0.name.exact })
+            {
                 warn(.appliesToQuorumQueues, of: queue.name)
             }
             let oldRules = QueueRules(type: queue.type, arguments: queue.arguments, policy: old.definition)

@@ -40,19 +40,19 @@ struct TopologyEdits {
     }
 
     func applied(to old: [PolicyInfo], in vhost: String) -> [PolicyInfo] {
-        old.filter { !replaces($0) } + policies.values.compactMap { $0?.vhost === vhost ? $0 : nil }
+        old.filter { !replaces($0) } + policies.values.compactMap { $0?.vhost.exact == vhost.exact ? $0 : nil }
     }
 
     func applied(to old: VhostDefinitions, in vhost: String, on broker: EndpointCapabilities) -> VhostDefinitions {
         var new = old
         new.policies = applied(to: old.policies, in: vhost)
         new.queues.removeAll { deletedQueues.contains($0.id) || newQueues[$0.id] != nil }
-        new.queues += newQueues.values.filter { $0.vhost === vhost }
+        new.queues += newQueues.values.filter { $0.vhost.exact == vhost.exact }
         new.exchanges.removeAll { deletedExchanges.contains($0.id) }
         let existing = Set(new.exchanges.map(\.id))
-        new.exchanges += newExchanges.values.filter { $0.vhost === vhost && !existing.contains($0.id) }
+        new.exchanges += newExchanges.values.filter { $0.vhost.exact == vhost.exact && !existing.contains($0.id) }
         new.bindings.removeAll(where: removedBindings.contains)
-        new.bindings += newBindings.filter { $0.vhost === vhost }
+        new.bindings += newBindings.filter { $0.vhost.exact == vhost.exact }
         for parameter in parameters { new.forwarders.apply(parameter) }
 
         let index = PolicyIndex(new.policies, on: broker)

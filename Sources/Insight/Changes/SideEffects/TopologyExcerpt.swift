@@ -125,7 +125,7 @@ struct TopologyExcerpt: Sendable {
     /// The definition of a policy; empty without a name.
     func policy(named name: String?, in vhost: String) throws(Part) -> [String: JSONValue] {
         guard let name else { return [:] }
-        return try policies(in: vhost).first { !$0.isOperator && $0.name === name }?.definition ?? [:]
+        return try policies(in: vhost).first { !$0.isOperator && $0.name.exact == name.exact }?.definition ?? [:]
     }
 
     /// Every queue of a vhost, by name and without statistics.

@@ -125,7 +125,9 @@ extension ClusterTimeline.Event {
         link != nil || fault == nil && isInjected && !text.isEmpty && [.cut, .healed].contains(kind)
     }
 
-    package func isAbout(_ id: QueueID) -> Bool { queue === id.name && vhost.map { $0 === id.vhost } != false }
+    package func isAbout(_ id: QueueID) -> Bool {
+        queue.exact == id.name.exact && vhost.map { $0.exact == id.vhost.exact } != false
+    }
 
     /// The state of its node after it; nil if it changes none. Warren's own cluster names only the fault.
     func state(after old: NodeState) -> NodeState? {

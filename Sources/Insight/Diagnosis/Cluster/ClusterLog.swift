@@ -211,7 +211,8 @@ package struct ClusterLog: Hashable, Sendable {
     private func isSameLoss(_ event: ClusterTimeline.Event, among known: [ClusterTimeline.Event]) -> Bool {
         guard event.kind == .leaderLost else { return false }
         let ofLeader = known.filter {
-            $0.node == event.node && $0.queue === event.queue && $0.vhost === event.vhost && $0.at <= event.at
+            $0.node == event.node && $0.queue.exact == event.queue.exact && $0.vhost.exact == event.vhost.exact
+                && $0.at <= event.at
         }
         // If the node was elected again since its last loss, this is another one.
         guard let last = ofLeader.last(where: { $0.kind == .leaderLost || $0.kind == .leaderElected }) else {

@@ -184,7 +184,9 @@ final class QueueFacts {
         let siblings = Set(
             candidates.filter { binding in
                 binding.destinationType == .queue && facts.queue(binding.destinationID)?.hasConsumers == true
-                    && (own.contains { $0.sourceID == binding.sourceID && $0.routingKey === binding.routingKey }
+                    && (own.contains {
+                        $0.sourceID == binding.sourceID && $0.routingKey.exact == binding.routingKey.exact
+                    }
                         || routing.route(from: binding.sourceID, keys: [Array(binding.routingKey.utf8)]).queues
                             .contains(id.name.exact))
             }.map(\.destinationID)

@@ -118,13 +118,14 @@ package enum Gap: Hashable, Sendable, Codable {
         switch self {
         case .undecided(let objects):
             objects.contains { $0.belongs(to: vhost) } ? .undecided(objects.filter { $0.belongs(to: vhost) }) : nil
-        case .closedVhosts(let names): names.contains { $0 === vhost } ? .closedVhosts([vhost]) : nil
-        case .directReplies(let names): names.contains { $0 === vhost } ? self : nil
+        case .closedVhosts(let names): names.contains { $0.exact == vhost.exact } ? .closedVhosts([vhost]) : nil
+        case .directReplies(let names): names.contains { $0.exact == vhost.exact } ? self : nil
         case .shovelTargetsUnknown(let ids):
-            ids.contains { $0.vhost === vhost } ? .shovelTargetsUnknown(ids.filter { $0.vhost === vhost }) : nil
+            ids.contains { $0.vhost.exact == vhost.exact }
+                ? .shovelTargetsUnknown(ids.filter { $0.vhost.exact == vhost.exact }) : nil
         case .suspectsUnread(let queues): queues[vhost].map { .suspectsUnread([vhost: $0]) }
         case .observedBriefly(let queues, let ids):
-            queues[vhost].map { .observedBriefly([vhost: $0], ids: ids?.filter { $0.vhost === vhost }) }
+            queues[vhost].map { .observedBriefly([vhost: $0], ids: ids?.filter { $0.vhost.exact == vhost.exact }) }
         case .deliveriesNotCounted(let queues): queues[vhost].map { .deliveriesNotCounted([vhost: $0]) }
         case .countersUnsettled(let queues): queues[vhost].map { .countersUnsettled([vhost: $0]) }
         case .notRead, .failed, .alarmsUnknown, .nodesUnknown, .linksUnknown, .statisticsOff, .otherUsersClients,
@@ -182,7 +183,7 @@ package enum Gap: Hashable, Sendable, Codable {
 extension BrokerObject {
     /// An object without a virtual host, such as a user, belongs to all of them.
     fileprivate func belongs(to name: String) -> Bool {
-        type == .vhost ? self.name === name : vhost.isEmpty || vhost === name
+        type == .vhost ? self.name.exact == name.exact : vhost.isEmpty || vhost.exact == name.exact
     }
 }
 

@@ -68,6 +68,6 @@ extension Problem {
     /// Whether it has an object in a virtual host, or belongs to none.
     package func concerns(vhost: String) -> Bool {
         let vhosts = objects.map { $0.type == .vhost ? $0.name : $0.vhost }.filter { !$0.isEmpty }
-        return vhosts.isEmpty || vhosts.contains { $0 === vhost }
+        return vhosts.isEmpty || vhosts.contains { $0.exact == vhost.exact }
     }
 }

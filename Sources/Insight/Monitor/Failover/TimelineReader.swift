@@ -49,7 +49,11 @@ extension ClusterTimeline {
     /// Removes the other queues and their events, and puts these in order.
     fileprivate mutating func keep(_ wanted: [QueueID]) {
         let others = Set(watched).subtracting(wanted)
-        events.removeAll { event in others.contains { $0.vhost === event.vhost && $0.name === event.queue } }
-        queues = wanted.compactMap { id in queues.first { $0.vhost === id.vhost && $0.name === id.name } }
+        events.removeAll { event in
+            others.contains { $0.vhost.exact == event.vhost.exact && $0.name.exact == event.queue.exact }
+        }
+        queues = wanted.compactMap { id in
+            queues.first { $0.vhost.exact == id.vhost.exact && $0.name.exact == id.name.exact }
+        }
     }
 }

@@ -142,7 +142,7 @@ struct MonitorCore: Sendable {
                 // A hidden list that is too costly for its usual interval waits for its turn.
                 return need.priority < .background || interval <= pace.interval
             }
-        case .list(let request) where request.vhost !== demand.page.vhost:
+        case .list(let request) where request.vhost.exact != demand.page.vhost.exact:
             for query in store.leaveVhost() { scheduler.restart(query, at: now) }
             basis = nil
         case .select(let queue) where queue != demand.selected:

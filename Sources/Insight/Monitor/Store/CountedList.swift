@@ -28,7 +28,7 @@ struct CountedList: Sendable {
 
     /// Returns the places of the entries that pass a filter, and adds up their messages.
     private mutating func apply(_ filter: QueueFilter?, to entries: [QueueCounts.Entry]) -> [Int] {
-        if let passing, counted?.filter === filter?.text ?? "" { return passing }
+        if let passing, counted?.filter.exact == (filter?.text ?? "").exact { return passing }
         var places = Array(entries.indices)
         var budget = Pattern.Budget()
         counted?.filter = filter?.text ?? ""
@@ -75,7 +75,7 @@ struct CountedList: Sendable {
         case .node: sort { entries[$0].node }
         case .vhost: sort { entries[$0].id.vhost }
         default:
-            guard entries.first?.id.vhost !== entries.last?.id.vhost else {
+            guard entries.first?.id.vhost.exact != entries.last?.id.vhost.exact else {
                 if request.descending { places.reverse() }
                 break
             }

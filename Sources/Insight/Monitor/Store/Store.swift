@@ -49,7 +49,10 @@ struct Store: Sendable {
 
     /// The lists that can be shared with a diagnosis. For a vhost that is missing or closed, the broker itself must say so.
     func shareableLists(in vhost: String?) -> Set<Resource> {
-        guard vhost == nil || state.vhosts.value?.contains(where: { $0.name === vhost && !$0.isClosed }) == true else {
+        guard
+            vhost == nil
+                || state.vhosts.value?.contains(where: { $0.name.exact == vhost.exact && !$0.isClosed }) == true
+        else {
             return []
         }
         let short = Set(Self.pagedLists).subtracting(longLists)
@@ -170,7 +173,7 @@ struct Store: Sendable {
         guard shared.contains(resource), sources[resource] != nil else { return }
         let vhost = demand.page.vhost
         func part<Item>(_ list: Sample<[Item]>, _ vhostOf: (Item) -> String?) -> Sample<[Item]> {
-            vhost == nil ? list : list.map { $0.filter { vhostOf($0) === vhost } }
+            vhost == nil ? list : list.map { $0.filter { vhostOf($0).exact == vhost.exact } }
         }
         switch resource {
         case .queues: showPageOfAllQueues(demand.page)

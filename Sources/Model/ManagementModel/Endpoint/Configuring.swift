@@ -55,8 +55,10 @@ extension Configuring {
     }
 
     private func settingIDs(component: String, _ id: ObjectID) async throws(EndpointError) -> [Setting.ID] {
-        try await runtimeParameters(vhost: id.vhost).first { $0.component == component && $0.name === id.name }?
-            .settings(in: id.vhost).map(\.id) ?? []
+        try await runtimeParameters(vhost: id.vhost).first {
+            $0.component == component && $0.name.exact == id.name.exact
+        }?
+        .settings(in: id.vhost).map(\.id) ?? []
     }
 }
 
@@ -89,7 +91,7 @@ package struct Account: Hashable, Sendable {
     package func has(_ tag: EndpointUser.Tag) -> Bool { tags.has(tag) }
 
     /// Whether the user has this name, byte for byte.
-    package func isNamed(_ name: String?) -> Bool { name === user.name }
+    package func isNamed(_ name: String?) -> Bool { name.exact == user.name.exact }
 
     /// Whether the user sees that a vhost exists, and its limits.
     package func sees(vhost: String) -> Bool { has(.monitoring) || permitted.contains(vhost.exact) }

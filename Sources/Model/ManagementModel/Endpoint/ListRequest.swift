@@ -25,7 +25,7 @@ package struct ListRequest: Hashable, Sendable {
     package func page<Item>(
         of items: [Item], name: (Item) -> String, vhost vhostOf: (Item) -> String?
     ) -> Page<Item> {
-        let inVhost = vhost.map { wanted in items.filter { vhostOf($0) === wanted } } ?? items
+        let inVhost = vhost.map { wanted in items.filter { vhostOf($0).exact == wanted.exact } } ?? items
         let wanted = nameFilter.lowercased()
         let matching = wanted.isEmpty ? inVhost : inVhost.filter { name($0).lowercased().contains(wanted) }
         return Page(slicing: matching, page: page, pageSize: pageSize, totalCount: inVhost.count)

@@ -1,8 +1,8 @@
 /// The name of a vhost, a user, a queue, an exchange or a policy, compared by its bytes.
 ///
 /// Swift calls two strings equal if they look alike: "é" as one character, and as "e" with an accent. For a broker these
-/// are two names. So compare names with `===`, make this type the key of a dictionary or a set, and wrap the names in a
-/// `Hashable` type with `@ExactName`.
+/// are two names. So compare names as `a.exact == b.exact`, make this type the key of a dictionary or a set, and wrap the
+/// names in a `Hashable` type with `@ExactName`. A comparison with `exact` on only one side does not compile.
 @propertyWrapper
 package struct ExactName: Hashable, Comparable, Sendable, ExpressibleByStringLiteral {
     /// The name as text.
@@ -42,15 +42,14 @@ extension String {
     package var exact: ExactName { ExactName(wrappedValue: self) }
 }
 
-/// Whether two names have the same bytes, or both are missing; see ``ExactName``.
-package func === (left: String?, right: String?) -> Bool { left?.exact == right?.exact }
-
-/// Whether two names differ in their bytes; see ``ExactName``.
-package func !== (left: String?, right: String?) -> Bool { left?.exact != right?.exact }
+extension Optional<String> {
+    /// This name, to be compared by its bytes. Two missing names are equal.
+    package var exact: ExactName? { map(ExactName.init(wrappedValue:)) }
+}
 
 extension Sequence<String> {
     /// Whether one of the names has the same bytes.
-    package func contains(name: String) -> Bool { contains { $0 === name } }
+    package func contains(name: String) -> Bool { contains { $0.exact == name.exact } }
 
     /// The names in order, each once.
     package var distinctNames: [String] { Set(map(\.exact)).sorted().map(\.wrappedValue) }

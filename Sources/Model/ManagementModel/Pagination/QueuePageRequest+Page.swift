@@ -11,7 +11,7 @@ extension QueuePageRequest {
 
     /// The same for a list of keys: the page holds their positions in the list. O(n + pageSize log pageSize) on average.
     package func positions(among keys: [QueueSortKey]) throws(EndpointError) -> Page<Int> {
-        let inVhost = keys.indices.filter { vhost == nil || keys[$0].id.vhost === vhost }
+        let inVhost = keys.indices.filter { vhost == nil || keys[$0].id.vhost.exact == vhost.exact }
         var matching = try filtered(inVhost) { keys[$0].id.name }
         if sort != nil {
             let wanted = Page<Int>.range(of: page, pageSize: pageSize, among: matching.count)

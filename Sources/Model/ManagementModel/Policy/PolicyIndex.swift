@@ -64,7 +64,7 @@ package final class PolicyIndex {
         let known = definition(of: queue)
         guard queue.effectivePolicyDefinition == nil else { return known }
         return leftOut.map(\.policy)
-            .filter { $0.isOperator && $0.vhost === queue.vhost && $0.targets(queue.type ?? .classic) }
+            .filter { $0.isOperator && $0.vhost.exact == queue.vhost.exact && $0.targets(queue.type ?? .classic) }
             .reduce(known) { OperatorPolicy.merge($1.definition, into: $0) }
     }
 

@@ -47,7 +47,7 @@ package struct PolicyRanking<Value> {
     package var count: Int { entries.count }
 
     /// The policy with exactly this name.
-    package subscript(name: String) -> Value? { entries.first { $0.rank.name === name }?.value }
+    package subscript(name: String) -> Value? { entries.first { $0.rank.name.exact == name.exact }?.value }
 
     /// Adds a policy with a new name. Returns why its pattern cannot be read, or nil.
     @discardableResult
@@ -66,7 +66,7 @@ package struct PolicyRanking<Value> {
     }
 
     /// Does nothing if no policy has this name.
-    package mutating func remove(_ name: String) { entries.removeAll { $0.rank.name === name } }
+    package mutating func remove(_ name: String) { entries.removeAll { $0.rank.name.exact == name.exact } }
 
     /// The policy for an object, and the policies above it whose patterns gave no answer. RabbitMQ passes those over too.
     package func choose(

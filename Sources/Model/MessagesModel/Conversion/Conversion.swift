@@ -222,7 +222,7 @@ package struct Conversion {
         let found = try await find(queue)
         if let found {
             let isOnWayBack = try await endpoint.bindings(.fromExchange(temporary)).contains {
-                $0.destination === queue.name
+                $0.destination.exact == queue.name.exact
             }
             if found.type == .quorum {
                 // On the way back, a missing policy was cleared on purpose, perhaps because the queue was full.
@@ -308,14 +308,17 @@ package struct Conversion {
     private func connectExchange(to target: QueueID) async throws(EndpointError) {
         try await endpoint.bind(
             BindingInfo(vhost: target.vhost, source: temporary.name, destination: target.name, routingKey: ""))
-        for binding in try await endpoint.bindings(.fromExchange(temporary)) where binding.destination !== target.name {
+        for binding in try await endpoint.bindings(.fromExchange(temporary))
+        where binding.destination.exact != target.name.exact {
             try await endpoint.unbind(binding)
         }
     }
 
     /// Without those of the default exchange and of the temporary one.
     private func bindings(of id: QueueID) async throws(EndpointError) -> [BindingInfo] {
-        try await endpoint.bindings(.toQueue(id)).filter { !$0.source.isEmpty && $0.source !== temporary.name }
+        try await endpoint.bindings(.toQueue(id)).filter {
+            !$0.source.isEmpty && $0.source.exact != temporary.name.exact
+        }
     }
 
     /// Binds before it unbinds, so that no message is without a route.

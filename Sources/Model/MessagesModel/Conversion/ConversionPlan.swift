@@ -156,7 +156,7 @@ package struct ConversionPlan: Sendable {
         sharedExchanges = topology.sharedExchanges(feeding: queue.name)
         for binding in topology.paths(to: queue.name).values.joined() {
             guard let exchange = topology.exchange(binding.source), exchange.internal != true else { continue }
-            guard exchange.type == "fanout" || binding.routingKey !== queue.name else { continue }
+            guard exchange.type == "fanout" || binding.routingKey.exact != queue.name.exact else { continue }
             permissions.insert(WritePermission(exchange: exchange.name))
         }
     }
@@ -227,7 +227,7 @@ package struct ConversionPlan: Sendable {
             return next.flatMap { $0 == old ? nil : "The policy \($0.name) will apply to it." }
         }
         let name = "quorum.\(queue.name)"
-        if policies.contains(where: { !$0.isOperator && $0.name === name }) {
+        if policies.contains(where: { !$0.isOperator && $0.name.exact == name.exact }) {
             throw .conversion("it needs a new policy, but a policy named \(name) exists")
         }
         if broker.user?.has(.policymaker) == false {

@@ -52,7 +52,7 @@ package final class TimelineRecorder {
     /// A queue was declared.
     func declared(_ number: UInt64, vhost: String, name: String) {
         guard isWatching else { return }
-        let place = watches.firstIndex { $0.id.name === name && $0.id.vhost === vhost }
+        let place = watches.firstIndex { $0.id.name.exact == name.exact && $0.id.vhost.exact == vhost.exact }
         if let place { watches[place].number = number }
     }
 

@@ -76,7 +76,7 @@ extension Relay {
         case .basicCancelOK(let cancelOK):
             channel.consumers[cancelOK.consumerTag] = nil
             channel.leaving[cancelOK.consumerTag] = nil
-            if channel.question?.cancelled === cancelOK.consumerTag { answer(channel, .done) }
+            if channel.question?.cancelled.exact == cancelOK.consumerTag.exact { answer(channel, .done) }
         case .basicConsumeOK(let consumeOK):
             if let attached = channel.attaching.removeValue(forKey: consumeOK.consumerTag) {
                 return began(attached, on: channel)

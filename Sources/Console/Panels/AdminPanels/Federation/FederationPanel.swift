@@ -28,7 +28,8 @@ extension PolledList<[FederationLink]> {
     package static let federationLinks = Self(
         "federation links", rowCount: \.count,
         fetch: { endpoint, vhost throws(EndpointError) in
-            try await endpoint.forwarding().federationLinks().filter { vhost == nil || $0.vhost === vhost }.distinct
+            try await endpoint.forwarding().federationLinks().filter { vhost == nil || $0.vhost.exact == vhost.exact }
+                .distinct
         })
 }
 

@@ -127,7 +127,7 @@ extension Form {
     {
         let component = fields[.component].text
         let vhost = component == ListedParameter.global ? nil : fields[.vhost].text
-        let taken = listed.filter { $0.component == component && $0.vhost === vhost }.map(\.name)
+        let taken = listed.filter { $0.component == component && $0.vhost.exact == vhost.exact }.map(\.name)
         try check(newName: fields[.name].text, field: .name, of: "parameter", taken: taken)
         try check(newName: component, field: .component, of: "component", taken: [])
         if vhost == "" { throw Problem(.vhost, "a vhost is required; the default one is \"/\"") }

@@ -75,7 +75,7 @@ extension ObjectDetail {
         head(line(counts, nameWidth + 2, columns.map(\.0)))
         let topics = cell.topics
         for object in listed {
-            let topic = object.isTopic ? topics.first { $0.exchange === object.name } : nil
+            let topic = object.isTopic ? topics.first { $0.exchange.exact == object.name.exact } : nil
             let cells = columns.map { Self.word(object, $1, topic) }
             let id = ObjectID(vhost: cell.vhost, name: object.name)
             lines.append(

@@ -17,7 +17,9 @@ extension Action {
         description: "revoke the user's access to this vhost",
         group: .change, isDangerous: true, needsSelection: true, needs: [.tag(.administrator), .setCell], footerRank: 3,
         run: { state in
-            state.act(on: state.targetCell) { [.confirm(.clearPermission($0, isLogin: $0.user.name === state.login))] }
+            state.act(on: state.targetCell) {
+                [.confirm(.clearPermission($0, isLogin: $0.user.name.exact == state.login.exact))]
+            }
         })
 
     static let setTopicPermission = Action(
@@ -78,7 +80,7 @@ extension PanelContext {
                     "Topic permissions of \(cell.title)", verb: verb, fields: [.choice(.exchange, choices)], at: now
                 ) {
                     let exchange = $0[.exchange].text
-                    return { state in next(state, cell.topics.first { $0.exchange === exchange }) }
+                    return { state in next(state, cell.topics.first { $0.exchange.exact == exchange.exact }) }
                 })
         ]
     }
@@ -129,7 +131,7 @@ extension Mutation {
         let title = "topic permission of \(known.user) on \(known.exchange)"
         return clear("topic permission", id, title: title) { endpoint throws(EndpointError) in
             let topics = try await ListedUser.read(endpoint, user: known.user).topicPermissions(in: known.vhost)
-            guard let topic = topics.first(where: { $0.exchange === known.exchange }) else {
+            guard let topic = topics.first(where: { $0.exchange.exact == known.exchange.exact }) else {
                 throw .notFound(id.description)
             }
             return BlastRadius { _ in
@@ -168,7 +170,8 @@ extension Form {
     /// Sets a new topic permission of a cell, or changes a known one.
     static func topicPermission(_ cell: PermissionCell, _ known: TopicPermissionInfo?, at now: Duration) -> Form {
         let topicExchanges = Names(resources: [.exchanges]) { _, _, monitor in
-            (monitor.exchanges.value?.items ?? []).filter { $0.vhost === cell.vhost && $0.type == "topic" }.map(\.name)
+            (monitor.exchanges.value?.items ?? []).filter { $0.vhost.exact == cell.vhost.exact && $0.type == "topic" }
+                .map(\.name)
         }
         return Form(
             "Topic permission of \(cell.title)", verb: "Set",

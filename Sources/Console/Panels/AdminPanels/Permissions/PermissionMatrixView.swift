@@ -14,7 +14,7 @@ enum PermissionMatrixView {
         let room = max(1, area.columns - nameWidth - 3)
         let longestVhost = vhosts.reduce(7) { max($0, TextWidth.of($1)) }
         let width = min(room, max(min(longestVhost, 20) + 2, min(56, room / max(1, vhosts.count))))
-        let cursor = vhosts.firstIndex { $0 === state.selectedMatrixVhost } ?? 0
+        let cursor = vhosts.firstIndex { $0.exact == state.selectedMatrixVhost.exact } ?? 0
         // The columns turn a page at a time, so that they stay in place while the selection moves.
         let first = cursor - cursor % (room / width)
         let shown = vhosts.enumerated().dropFirst(first).prefix(room / width)

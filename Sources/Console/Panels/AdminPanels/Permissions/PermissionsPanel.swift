@@ -42,7 +42,7 @@ package struct PermissionsPanel: ListPanel {
     package mutating func perform(_ action: Action, _ state: any PanelContext) -> [PanelEffect]? {
         guard action == .columnsLeft || action == .columnsRight else { return nil }
         let vhosts = state.matrixVhosts
-        guard let place = vhosts.firstIndex(where: { $0 === state.selectedMatrixVhost }) else { return [] }
+        guard let place = vhosts.firstIndex(where: { $0.exact == state.selectedMatrixVhost.exact }) else { return [] }
         vhost = vhosts[min(max(0, place + (action == .columnsLeft ? -1 : 1)), vhosts.count - 1)]
         return []
     }
@@ -74,7 +74,7 @@ extension PanelContext {
     var selectedMatrixVhost: String? {
         let vhosts = matrixVhosts
         let chosen = self[PermissionsPanel.self].vhost
-        return vhosts.first { $0 === chosen } ?? vhosts.first
+        return vhosts.first { $0.exact == chosen.exact } ?? vhosts.first
     }
 
     /// The cell that a reference names; for a row, its cell in the selected column. Nil if the user is not listed.

@@ -23,7 +23,7 @@ extension PolledList<[ShovelInfo]> {
     package static let shovels = Self(
         "shovels", rowCount: \.count,
         fetch: { endpoint, vhost throws(EndpointError) in
-            try await endpoint.forwarding().shovels().filter { vhost == nil || $0.vhost === vhost }
+            try await endpoint.forwarding().shovels().filter { vhost == nil || $0.vhost.exact == vhost.exact }
         })
 }
 

@@ -42,9 +42,11 @@ package struct ListedUser: Hashable, Sendable, Encodable {
 
     var isAdministrator: Bool { tags.contains(EndpointUser.Tag.administrator.rawValue) }
 
-    func permission(in vhost: String) -> PermissionInfo? { permissions.first { $0.vhost === vhost } }
+    func permission(in vhost: String) -> PermissionInfo? { permissions.first { $0.vhost.exact == vhost.exact } }
 
-    func topicPermissions(in vhost: String) -> [TopicPermissionInfo] { topicPermissions.filter { $0.vhost === vhost } }
+    func topicPermissions(in vhost: String) -> [TopicPermissionInfo] {
+        topicPermissions.filter { $0.vhost.exact == vhost.exact }
+    }
 
     /// What its tags allow in the management API (https://www.rabbitmq.com/docs/management#permissions).
     var managementWords: String {
@@ -73,5 +75,5 @@ extension PolledList<[ListedUser]> {
 }
 
 extension MonitorState {
-    package func user(named name: String) -> ListedUser? { self[.users].value?.first { $0.name === name } }
+    package func user(named name: String) -> ListedUser? { self[.users].value?.first { $0.name.exact == name.exact } }
 }

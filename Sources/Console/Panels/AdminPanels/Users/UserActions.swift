@@ -27,7 +27,9 @@ extension Action {
         group: .change, isDangerous: true, needsSelection: true, needs: [.tag(.administrator)], footerRank: 4,
         naming: .target,
         run: { state in
-            state.act(on: state.targetUser) { [.confirm(.deleteUser($0.name, isLogin: $0.name === state.login))] }
+            state.act(on: state.targetUser) {
+                [.confirm(.deleteUser($0.name, isLogin: $0.name.exact == state.login.exact))]
+            }
         })
 }
 
@@ -113,7 +115,7 @@ extension Mutation {
     static func deleteUser(_ name: String, isLogin: Bool) -> Mutation {
         var mutation = clear("user", Setting.ID(.user, name: name)) { endpoint throws(EndpointError) in
             let vhosts = try await ListedUser.read(endpoint, user: name).permissions.map(\.vhost)
-            let connections = try await endpoint.everyConnection(vhost: nil).filter { $0.user === name }
+            let connections = try await endpoint.everyConnection(vhost: nil).filter { $0.user.exact == name.exact }
             let open = connections.count.counting("open connection")
             return BlastRadius(needsTypedName: isLogin) { age in
                 (isLogin ? ["This console is logged in as this user, and stops working at once."] : []) + [
@@ -136,7 +138,7 @@ extension Form {
         let fields = userFields(known, hasLimits: state.monitor.capabilities?.hasUserLimits != false)
         let taken = state.monitor[.users].value?.map(\.name) ?? []
         let (title, verb) = known.map { ("Edit user \($0.name)", "Save") } ?? ("Add a user", "Add")
-        guard let known, known.name === state.login else {
+        guard let known, known.name.exact == state.login.exact else {
             return Form(title, verb: verb, fields: fields, at: state.now) { fields throws(Problem) in
                 .setUser(try userChange(fields, known, taken: taken))
             }

@@ -12,7 +12,9 @@ package struct UsersPanel: ListPanel {
     package static let listing = Listing(
         userColumns + ListedUser.fields, items: { $0.monitor[.users].page() }, ref: { .user($0.name) },
         unlisted: { _ in nil },
-        rows: { users, state in users.map { row($0, isLogin: $0.name === state.monitor.capabilities?.user?.name) } })
+        rows: { users, state in
+            users.map { row($0, isLogin: $0.name.exact == state.monitor.capabilities?.user?.name.exact) }
+        })
 
     package init() {}
 
@@ -43,7 +45,7 @@ package struct UsersPanel: ListPanel {
         ]
         let own = RelatedObjects.List(
             "Channels of \(name)" + scope.compactMap { $0 }.joined(),
-            (channels.value?.items ?? []).filter { $0.user === name }, ChannelRows.columns,
+            (channels.value?.items ?? []).filter { $0.user.exact == name.exact }, ChannelRows.columns,
             empty: channels.absence
                 ?? (state.monitor.areStatisticsOff ? "Unknown: statistics are off." : "None is open."))
         return RelatedObjects(lists: [own])

@@ -62,7 +62,7 @@ extension Mutation {
             perform: { context throws(EndpointError) in
                 let endpoint = try context.endpoint.configuring
                 // The same request declares a vhost and changes one, and the list on the screen may be old.
-                let exists = try await endpoint.vhosts().contains { $0.name === name }
+                let exists = try await endpoint.vhosts().contains { $0.name.exact == name.exact }
                 if isNew, exists { throw .notBegun("the change", reason: "vhost '\(name)' already exists") }
                 if !isNew, !exists { throw .notFound("vhost '\(name)'") }
                 if let metadata { try await endpoint.set([.vhost(metadata)]) }
@@ -90,7 +90,7 @@ extension BlastRadius {
     fileprivate static func deleting(vhost name: String, _ endpoint: any Inspecting) async throws(EndpointError)
         -> BlastRadius
     {
-        guard let vhost = try await ListedVhost.read(endpoint).first(where: { $0.info.name === name }) else {
+        guard let vhost = try await ListedVhost.read(endpoint).first(where: { $0.info.name.exact == name.exact }) else {
             throw .notFound("vhost '\(name)'")
         }
         if let reason = vhost.info.protection { throw .notBegun("the deletion", reason: reason) }

@@ -15,7 +15,7 @@ package struct VhostsPanel: ListPanel {
     package init() {}
 
     package static func relatedObjects(_ ref: ObjectRef, _ state: any PanelContext) -> RelatedObjects {
-        .queues("Queues in \(ref.id.name)", state) { $0.vhost === ref.id.name }
+        .queues("Queues in \(ref.id.name)", state) { $0.vhost.exact == ref.id.name.exact }
     }
 
     package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
@@ -78,7 +78,7 @@ extension PolledList<[ListedVhost]> {
 
 extension MonitorState {
     package func vhost(named name: String) -> ListedVhost? {
-        self[.listedVhosts].value?.first { $0.info.name === name }
+        self[.listedVhosts].value?.first { $0.info.name.exact == name.exact }
     }
 }
 

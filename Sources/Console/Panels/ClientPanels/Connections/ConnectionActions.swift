@@ -31,7 +31,7 @@ extension Action {
 extension Precondition {
     fileprivate static let closableConnection = Precondition.endpoint { endpoint, state in
         guard let user = endpoint.user, !user.has(.administrator),
-            let owner = state.panelType.clients(state).compactMap(\.user).first(where: { $0 !== user.name })
+            let owner = state.panelType.clients(state).compactMap(\.user).first(where: { $0.exact != user.name.exact })
         else { return nil }
         return "the connection belongs to \(owner); \(user.name) requires the administrator tag to close it"
     }

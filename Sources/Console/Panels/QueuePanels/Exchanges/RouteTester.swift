@@ -86,7 +86,7 @@ struct RouteTester: PanelDialog {
         func paragraph(_ phrase: Phrase) -> [Phrase] {
             TextWidth.wrap(phrase.text, width, limit: 4).map { ($0, phrase.role) }
         }
-        guard let (vhost, result) = state[ExchangesPanel.self].topology, vhost === exchange.vhost else {
+        guard let (vhost, result) = state[ExchangesPanel.self].topology, vhost.exact == exchange.vhost.exact else {
             return [("Reading the bindings …", .dim)]
         }
         do {

@@ -107,7 +107,7 @@ extension Form {
         switch fields[.targetType].chosen(TargetType.self) {
         case .queue:
             if to.isEmpty { throw Problem(.target, "enter the target queue") }
-            if to === source?.name { throw Problem(.target, "the target must be another queue") }
+            if to.exact == source?.name.exact { throw Problem(.target, "the target must be another queue") }
             return .queue(to)
         case .exchange:
             if to.isEmpty { throw Problem(.target, "enter the exchange; each message keeps its routing key") }

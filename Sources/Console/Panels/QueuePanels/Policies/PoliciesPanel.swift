@@ -34,7 +34,7 @@ package struct PoliciesPanel: ListPanel {
         var relatedObjects = RelatedObjects()
         guard monitor.hasAllQueues, let policy = monitor.policies.value?.first(where: { $0.ref == ref })
         else { return relatedObjects }
-        let queues = (monitor.queues.value?.items ?? []).filter { $0.vhost === policy.vhost }
+        let queues = (monitor.queues.value?.items ?? []).filter { $0.vhost.exact == policy.vhost.exact }
         let groups = [
             ("Queues under \(policy.title)", queues.filter(policy.holds)),
             ("Queues without a policy", queues.filter { $0.policy == nil && $0.operatorPolicy == nil }),

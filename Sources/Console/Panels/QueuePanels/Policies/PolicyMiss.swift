@@ -44,7 +44,7 @@ extension PolicyInfo {
     ) throws(Pattern.LimitReached) -> [(queue: QueueID, why: PolicyMiss)] {
         guard let pattern = try? Pattern(pattern) else { return [] }
         var misses: [(queue: QueueID, why: PolicyMiss)] = []
-        for queue in queues where queue.vhost === vhost && targets(queue.type ?? .classic) {
+        for queue in queues where queue.vhost.exact == vhost.exact && targets(queue.type ?? .classic) {
             guard try pattern.matches(queue.name, budget: &budget) else { continue }
             if let why = PolicyMiss(self, queue, among: policies) { misses.append((queue.id, why)) }
         }

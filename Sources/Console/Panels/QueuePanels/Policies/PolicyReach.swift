@@ -14,7 +14,7 @@ struct PolicyReach: Hashable, Sendable {
         let policies =
             isOperator
             ? try await endpoint.operatorPolicies(vhost: id.vhost) : try await endpoint.policies(vhost: id.vhost)
-        guard let policy = policies.first(where: { $0.name === id.name }) else {
+        guard let policy = policies.first(where: { $0.name.exact == id.name.exact }) else {
             throw .notFound("policy '\(id.name)' in vhost '\(id.vhost)'")
         }
         let page = try await endpoint.queues(

@@ -74,7 +74,7 @@ extension PolicyInfo {
 
     /// Whether it applies to a queue.
     package func holds(for queue: QueueInfo) -> Bool {
-        queue.vhost === vhost && (isOperator ? queue.operatorPolicy : queue.policy) === name
+        queue.vhost.exact == vhost.exact && (isOperator ? queue.operatorPolicy : queue.policy).exact == name.exact
     }
 
     /// The number of queues to which it applies. Nil if that is unknown: there are too many queues, or the broker's

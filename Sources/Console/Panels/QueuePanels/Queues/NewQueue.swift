@@ -115,7 +115,7 @@ extension Form {
             fields: [
                 .text(.name), .vhost(vhost),
                 .choice(.type, endpoint?.queueTypes ?? [QueueType.classic]).following { fields in
-                    vhosts.first { $0.name === fields[.vhost].text }?.defaultQueueType
+                    vhosts.first { $0.name.exact == fields[.vhost].text.exact }?.defaultQueueType
                 },
                 .flag(.deadLetterQueue, false).hint("also creates NAME.dlq for rejected and expired messages"),
                 .text(.maxLength).hint("a full queue refuses new messages; empty for no limit"),

@@ -81,7 +81,7 @@ struct QueuePager: ListArranger {
 
     func objects(named name: String, _ monitor: MonitorState) -> [ObjectRef]? {
         guard let entries = monitor.counted?.counts.entries, !entries.isEmpty else { return nil }
-        return entries.filter { $0.id.name === name }.map(\.id).sorted().map(ObjectRef.queue)
+        return entries.filter { $0.id.name.exact == name.exact }.map(\.id).sorted().map(ObjectRef.queue)
     }
 
     func summary(_ scope: ListScope, _ state: any PanelContext) -> [(String, ThemeRole)] {

@@ -151,7 +151,7 @@ enum QueueRows {
         let selected = state.monitor.queue.value?.id
         let consumers = state.monitor.queue.value?.consumerDetails
         let context = QueueContext(state)
-        let showsVhost = state.monitor.showsVhost || queues.contains { $0.vhost !== queues[0].vhost }
+        let showsVhost = state.monitor.showsVhost || queues.contains { $0.vhost.exact != queues[0].vhost.exact }
         let rows = queues.map { queue in
             var queue = queue
             // Only the detail of the selected queue has consumers.

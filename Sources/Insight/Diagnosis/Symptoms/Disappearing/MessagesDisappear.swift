@@ -138,7 +138,7 @@ struct RejectedMessages: Sendable {
         let facts = queue.facts
         for exchange in facts.frameworkExchanges[queue.id.vhost.exact] ?? [] {
             guard let profile = FrameworkProfile.recognizing(exchange.info.name, as: .retryExchange) else { continue }
-            let neighbours = facts.queues.filter { $0.id.vhost === queue.id.vhost }
+            let neighbours = facts.queues.filter { $0.id.vhost.exact == queue.id.vhost.exact }
             let polled = neighbours.filter(\.isPolled)
             let copies =
                 [exchange.history.map(\.published)] + neighbours.filter { $0.role == .deadLetters }.map(\.published)

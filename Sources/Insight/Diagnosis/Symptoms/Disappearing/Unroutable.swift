@@ -49,7 +49,7 @@ struct Unroutable: Rule {
         let counter = vhost.history.map(\.unroutable)
         guard let (rate, window) = facts.steadyRate(of: counter, slack: { _ in toleratedMessages }) else { return [] }
         let exchanges = facts.observed.exchanges.values.filter {
-            $0.info.vhost === name && $0.history.last?.published ?? 0 > 0
+            $0.info.vhost.exact == name.exact && $0.history.last?.published ?? 0 > 0
         }
         // Exchanges must have been seen twice to tell which one it is.
         let hasWaited = window > facts.periods.recent && facts.watched > facts.lag && !awaitsExchanges(facts)

@@ -19,8 +19,10 @@ struct LimitReached: Rule {
         let observed = facts.observed
         let connections = observed.connections.values.map(\.info)
         func used(_ limit: LimitInfo, of owner: (ConnectionInfo) -> String?) -> Int {
-            if limit.name == LimitInfo.queues { return observed.queues.ids.count { $0.vhost === limit.owner } }
-            let own = connections.filter { owner($0) === limit.owner }
+            if limit.name == LimitInfo.queues {
+                return observed.queues.ids.count { $0.vhost.exact == limit.owner.exact }
+            }
+            let own = connections.filter { owner($0).exact == limit.owner.exact }
             return limit.name == LimitInfo.channels ? own.reduce(0) { $0 + $1.channels.asCount } : own.count
         }
         // A limit of 0 closes a vhost or a user on purpose.

@@ -54,7 +54,7 @@ struct QueueFull: Rule {
         if keepsLatest || limit == .messages(0) && !fate.isLost { return .info }
         guard perSecond != nil else {
             let hasOtherClients = queue.facts.observed.connections.values.contains {
-                $0.info.vhost === queue.id.vhost && ($0.info.isMQTT || $0.info.hasSessions)
+                $0.info.vhost.exact == queue.id.vhost.exact && ($0.info.isMQTT || $0.info.hasSessions)
             }
             return hasOtherClients && queue.role == .work && queue.latest.published == 0 || !queue.isCounted
                 ? .warning : .info
