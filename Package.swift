@@ -294,8 +294,18 @@ let simulator: [Target] = [
         path: "Tests/Broker/RaftTests/Simulation"),
 ]
 
-/// `WARREN_TOOL=benchmarks` or `simulator` builds that tool instead of the tests. A trait could not leave out the targets.
+/// `WARREN_TOOL=benchmarks` or `simulator` builds that tool instead of the tests. They are not always part of the package, because:
+/// - `Tests/run` builds every target, so it would also download and compile the benchmark library with its dependencies.
+/// - The simulator compiles the files of two test targets, and SwiftPM allows a file in only one target.
+/// A trait cannot leave out a target. `Tests/run long` builds both tools.
 let tool = Context.environment["WARREN_TOOL"]
+
+let testsOrTool =
+    switch tool {
+    case "benchmarks": benchmarks
+    case "simulator": simulator
+    default: tests
+    }
 
 let package = Package(
     name: "warren",
@@ -335,8 +345,8 @@ let package = Package(
         // Latency percentiles that do not lose the tail.
         .package(url: "https://github.com/HdrHistogram/hdrhistogram-swift", from: "0.2.0"),
     ],
-    targets: [[program], console, insight, lab, client, broker, model, support, [testSupport]].flatMap { $0 }
-        + (tool == "benchmarks" ? benchmarks : tool == "simulator" ? simulator : tests),
+    targets: [[program], console, insight, lab, client, broker, model, support, [testSupport], testsOrTool]
+        .flatMap { $0 },
     swiftLanguageModes: [.v6]
 )
 

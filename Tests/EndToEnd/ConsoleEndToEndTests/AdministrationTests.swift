@@ -1,3 +1,5 @@
+import WarrenManagementModel
+import WarrenTerminal
 import Foundation
 import Testing
 import WarrenAMQPClient

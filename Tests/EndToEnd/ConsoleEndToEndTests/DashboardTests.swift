@@ -1,3 +1,6 @@
+import WarrenConsoleKit
+import WarrenBasics
+import WarrenTerminal
 import Testing
 import WarrenManagementClient
 import WarrenTestSupport

@@ -1,3 +1,4 @@
+import WarrenDiagnosis
 import Foundation
 import WarrenTestSupport
 

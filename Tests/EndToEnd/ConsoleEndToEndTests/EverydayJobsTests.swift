@@ -1,3 +1,5 @@
+import WarrenPanelKit
+import WarrenTerminal
 import Foundation
 import Testing
 import WarrenAMQP

@@ -1,3 +1,7 @@
+import WarrenManagementModel
+import WarrenPanelKit
+import WarrenConsoleKit
+import WarrenTerminal
 import Foundation
 import Synchronization
 import WarrenManagementClient

@@ -1,3 +1,5 @@
+import WarrenPanelKit
+import WarrenTerminal
 import Testing
 import WarrenAMQPClient
 import WarrenMessages

@@ -1,3 +1,6 @@
+import WarrenManagementModel
+import WarrenPanelKit
+import WarrenTerminal
 import Testing
 import WarrenAMQPClient
 import WarrenMessages

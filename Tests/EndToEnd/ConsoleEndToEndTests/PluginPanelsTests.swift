@@ -1,3 +1,6 @@
+import WarrenManagementModel
+import WarrenPanelKit
+import WarrenTerminal
 import Foundation
 import Testing
 import WarrenManagementClient

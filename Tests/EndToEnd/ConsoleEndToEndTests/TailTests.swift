@@ -1,3 +1,7 @@
+import WarrenManagementModel
+import WarrenPanelKit
+import WarrenMonitor
+import WarrenTerminal
 import Synchronization
 import Testing
 import WarrenAMQP

@@ -1,3 +1,7 @@
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenTerminal
 import Testing
 
 @testable import WarrenConsoleApp

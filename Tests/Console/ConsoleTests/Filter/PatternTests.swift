@@ -1,3 +1,6 @@
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenTerminal
 import Testing
 import WarrenPattern
 

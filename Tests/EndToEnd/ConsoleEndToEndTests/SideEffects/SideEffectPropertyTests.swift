@@ -1,3 +1,7 @@
+import WarrenManagementModel
+import WarrenPanelKit
+import WarrenBasics
+import WarrenMonitor
 import Foundation
 import Testing
 import WarrenAMQP

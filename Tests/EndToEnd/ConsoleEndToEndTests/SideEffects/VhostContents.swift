@@ -1,3 +1,4 @@
+import WarrenManagementModel
 import WarrenAMQP
 
 @testable import WarrenChanges

@@ -1,0 +1,427 @@
+import WarrenManagementModel
+import WarrenPanelKit
+import Testing
+
+@testable import WarrenAdminPanels
+@testable import WarrenChanges
+@testable import WarrenConsoleApp
+@testable import WarrenMonitor
+@testable import WarrenQueuePanels
+
+/// What the dialogs say on topologies that `SideEffectPropertyTests` cannot build or judge: plugins, missing figures,
+/// and harm that shows later.
+struct SideEffectTests {
+    /// A RabbitMQ with one vhost.
+    private struct Broker: Inspecting, Forwarding, Configuring {
+        let address = "http://mq.example:15672"
+        var queueList: [QueueInfo] = []
+        /// What the statistics still say of a queue, where that differs from the list without them.
+        var lateStatistics: [QueueInfo] = []
+        var exchangeList: [ExchangeInfo] = []
+        var bindingList: [BindingInfo] = []
+        var policyList: [PolicyInfo] = []
+        /// Nil with the statistics switched off.
+        var consumerList: [ConsumerInfo]? = []
+        /// The shovels and the upstreams. Every shovel is running.
+        var parameters: [ParameterInfo] = []
+        /// Nil without the plugin that lists them.
+        var links: [FederationLink]? = []
+        var mayReadPlugins = true
+
+        func runtimeParameters(vhost: String?) throws(EndpointError) -> [ParameterInfo] {
+            guard mayReadPlugins else { throw .forbidden("the list", tagNeeded: "monitoring") }
+            return parameters
+        }
+        func shovels() throws(EndpointError) -> [ShovelInfo] {
+            let defined = try runtimeParameters(vhost: nil).filter { $0.component == "shovel" }
+            // As RabbitMQ 4.3.6 reports a local shovel.
+            let reports: [ShovelInfo] = defined.flatMap {
+                Fixture.decoded(#"[{"vhost":"/","name":"\#($0.name)","state":"running","src_uri":"","dest_uri":""}]"#)
+                    as [ShovelInfo]
+            }
+            return ShovelInfo.list(reports: reports, parameters: defined)
+        }
+        func federationLinks() throws(EndpointError) -> [FederationLink] {
+            guard let links else { throw .refused("the list", reason: "a plugin is missing") }
+            return links
+        }
+        func settings(_ kinds: [Setting.Kind], vhost: String?, name: String?) -> [Setting] { [] }
+        func definitions(vhost: String?) -> BrokerDefinitions { BrokerDefinitions() }
+
+        // A prediction must change nothing.
+        func restartShovel(_ id: ObjectID) { Issue.record() }
+        func restart(_ link: FederationLink) { Issue.record() }
+        func set(_ settings: [Setting]) { Issue.record() }
+        func clear(_ ids: [Setting.ID]) { Issue.record() }
+        func add(_ definitions: BrokerDefinitions, vhost: String?) { Issue.record() }
+
+        func predicts(_ changes: Change...) async throws -> String {
+            try await SideEffects.read(changes, at: self).sentences.joined(separator: " ")
+        }
+
+        func capabilities() -> EndpointCapabilities {
+            EndpointCapabilities(product: .rabbitMQ, version: "4.3.6", hasPolicies: true)
+        }
+        func overview() -> Overview { Overview() }
+        func nodes() -> [NodeInfo] { [] }
+        func queues(_ request: QueuePageRequest) -> Page<QueueInfo> { Page(whole: queueList) }
+        func queue(vhost: String, name: String) throws(EndpointError) -> QueueInfo {
+            guard let queue = (lateStatistics + queueList).first(where: { $0.name == name }) else {
+                throw .notFound(name)
+            }
+            return queue
+        }
+        func exchanges(_ request: ListRequest) -> Page<ExchangeInfo> { Page(whole: exchangeList) }
+        func bindings(_ scope: BindingScope) -> [BindingInfo] {
+            bindingList.filter { [.all(vhost: "/"), .fromExchange($0.sourceID), $0.destinationScope].contains(scope) }
+        }
+        func connections(_ request: ListRequest) -> Page<ConnectionInfo> {
+            var connection = ConnectionInfo(name: "client")
+            connection.vhost = "/"
+            return Page(whole: [connection])
+        }
+        func channels(_ request: ListRequest) -> Page<ChannelInfo> { Page(whole: []) }
+        func channel(name: String) throws(EndpointError) -> ChannelInfo { throw .notFound(name) }
+        func consumers(vhost: String?) throws(EndpointError) -> [ConsumerInfo] {
+            guard let consumerList else { throw .refused("the list of consumers", reason: "statistics are disabled") }
+            return consumerList
+        }
+        func vhosts() -> [VhostInfo] { [] }
+        func policies(vhost: String?) -> [PolicyInfo] { policyList }
+
+        /// The sentences that the confirmation of a change has for its side effects.
+        func says(_ mutation: Mutation) async throws -> [String] {
+            try await mutation.readAnew(self).get().effects.sentences
+        }
+    }
+
+    private func id(_ name: String) -> ObjectID { ObjectID(vhost: "/", name: name) }
+
+    private func queue(_ name: String, ready: Int = 20, _ change: (inout QueueInfo) -> Void = { _ in }) -> QueueInfo {
+        var queue = Fixture.queue(name, "classic", ready: ready, unacked: 0, rates: (0, 0, 0), consumers: 0)
+        change(&queue)
+        return queue
+    }
+
+    private func exchange(_ name: String, _ type: String = "fanout", autoDelete: Bool = false) -> ExchangeInfo {
+        var exchange = ExchangeInfo(vhost: "/", name: name)
+        exchange.type = type
+        exchange.autoDelete = autoDelete
+        return exchange
+    }
+
+    private func deletion(_ name: String) -> Mutation { .deleteQueue(id(name), ifEmpty: false, ifUnused: false) }
+
+    private func policy(named name: String = "cap", priority: Int = 0, _ definition: [String: JSONValue]) -> PolicyInfo
+    {
+        PolicyInfo(vhost: "/", name: name, pattern: "^jobs", priority: priority, definition: definition)
+    }
+
+    @Test("closing a connection names its exclusive queues, and those of which the broker does not name the owner")
+    func exclusiveQueues() async throws {
+        let broker = Broker(
+            queueList: [("own", "client"), ("foreign", "other"), ("new", nil)].map { (name, owner: String?) in
+                queue(name) { ($0.exclusive, $0.owner) = (true, owner.map(QueueFields.Owner.init(name:))) }
+            } + [queue("temporary") { $0.autoDelete = true }], consumerList: nil)
+        #expect(
+            try await broker.says(.closeConnection("client", reason: "")) == [
+                "Also deletes 1 exclusive queue with 20 messages: own.",
+                "May delete exclusive queues whose owner the broker does not report: new.",
+                "May delete auto-delete queues whose consumers the broker does not report: temporary.",
+                "Not checked: consumers (the broker does not list them).",
+            ])
+    }
+
+    @Test("a long chain of auto-delete exchanges goes with its last queue, and the undo brings it back")
+    func chain() async throws {
+        let names = (0..<12).map { "x\($0)" }
+        let broker = Broker(
+            queueList: [queue("jobs")], exchangeList: names.map { exchange($0, autoDelete: true) },
+            bindingList: [BindingInfo(vhost: "/", source: "x0", destination: "jobs")]
+                + zip(names, names.dropFirst()).map {
+                    BindingInfo(vhost: "/", source: $1, destination: $0, destinationType: .exchange)
+                })
+        #expect(
+            try await broker.says(deletion("jobs")).first
+                == "Also deletes 12 auto-delete exchanges: x0, x1, x2, x3, x4 and 7 more.")
+        #expect(try await deletion("jobs").readAnew(broker).get().undo?.steps.count == 25)
+    }
+
+    @Test("removing one of two bindings of a consistent-hash exchange says that the queue gets nothing more")
+    func consistentHash() async throws {
+        let bindings = [("jobs", "1"), ("jobs", "2"), ("other", "1")].map {
+            BindingInfo(vhost: "/", source: "ring", destination: $0, routingKey: $1)
+        }
+        let broker = Broker(exchangeList: [exchange("ring", "x-consistent-hash")], bindingList: bindings)
+        #expect(try await broker.says(.unbind(bindings[0])).first?.hasPrefix("jobs gets no more messages") == true)
+        #expect(try await broker.says(.unbind(bindings[2])).isEmpty)
+    }
+
+    @Test("deleting or unbinding a partition names its super stream")
+    func superStream() async throws {
+        let binding = BindingInfo(
+            vhost: "/", source: "orders", destination: "orders-0", arguments: ["x-stream-partition-order": 0])
+        let broker = Broker(
+            queueList: [queue("orders-0") { $0.type = "stream" }], exchangeList: [exchange("orders", "direct")],
+            bindingList: [binding])
+        for mutation in [deletion("orders-0"), .unbind(binding), .deleteExchange(id("orders"))] {
+            let first = try await broker.says(mutation).first
+            #expect(first?.hasPrefix("The super stream orders loses partitions: orders-0.") == true)
+        }
+    }
+
+    @Test("deleting an exchange names the queues and exchanges that still send to it")
+    func orphans() async throws {
+        var front = exchange("front")
+        front.arguments = ["alternate-exchange": "rest"]
+        let broker = Broker(
+            queueList: [queue("jobs") { $0.effectivePolicyDefinition = ["dead-letter-exchange": "rest"] }],
+            exchangeList: [front, exchange("rest")])
+        #expect(
+            try await broker.says(.deleteExchange(id("rest"))) == [
+                "These queues lose their dead-letter exchange, so dead letters are dropped: jobs.",
+                "Exchanges lose their alternate exchange, and drop unroutable messages: front.",
+            ])
+    }
+
+    @Test("a publish follows the policy that holds now, while the statistics still name the former one")
+    func lateStatistics() async throws {
+        let (free, full) = (
+            queue("jobs") { $0.effectivePolicyDefinition = [:] },
+            queue("jobs") {
+                $0.policy = "cap"
+                $0.effectivePolicyDefinition = ["max-length": 20]
+            }
+        )
+        let publish = Mutation.publish(id(""), OutgoingMessage(routingKey: "jobs", payload: []))
+        let drop = ["A length limit drops 1 message from the head of jobs."]
+        #expect(try await Broker(queueList: [free], lateStatistics: [full]).says(publish) == [])
+        #expect(try await Broker(queueList: [full], lateStatistics: [free]).says(publish) == drop)
+        // On RabbitMQ 4.3.6 the statistics of a queue that has just filled still say 0.
+        #expect(try await Broker(queueList: [full], lateStatistics: [queue("jobs", ready: 0)]).says(publish) == drop)
+        // Without statistics RabbitMQ 3.10 names neither the settings nor the operator policy.
+        var limit = policy(["max-length": 20])
+        limit.isOperator = true
+        let old = Broker(queueList: [queue("jobs")], lateStatistics: [free], policyList: [limit])
+        #expect(try await old.says(publish) == drop)
+    }
+
+    @Test("a policy says what it drops, what expires, and which policy it replaces")
+    func policies() async throws {
+        var broker = Broker(queueList: [queue("jobs") { $0.messageBytesReady = 2_000 }, queue("other")])
+        let said: [([String: JSONValue], [String])] = [
+            (["max-length": 20, "overflow": "drop-head"], []),
+            (["max-length": 5], ["A length limit drops 15 messages from the head of jobs."]),
+            (["max-length-bytes": 500], ["A length limit drops about 15 messages from the head of jobs."]),
+            (["message-ttl": 60_000], ["Messages expire after 1 minute in jobs."]),
+            (["expires": 60_000], ["Queues are deleted with their messages after 1 minute without use: jobs."]),
+            (
+                ["max-length": 5, "dead-letter-exchange": "missing"],
+                [
+                    "A length limit drops 15 messages from the head of jobs.",
+                    "New audit finding for queue jobs: Rejected and surplus messages are dropped: the exchange missing does not exist.",
+                ]
+            ),
+        ]
+        for (definition, sentences) in said {
+            #expect(try await broker.says(.setPolicy(policy(definition))) == sentences)
+        }
+        broker.policyList = [policy(named: "old", ["dead-letter-exchange": "dead"])]
+        #expect(
+            try await broker.says(.setPolicy(policy(priority: 1, ["queue-version": 2])))
+                == ["The policy old no longer applies to jobs."])
+    }
+
+    private func federated(status: String = "running", upstream: JSONValue = ["uri": "amqp://far"]) -> Broker {
+        var events = exchange("events")
+        events.policy = "federate"
+        let link =
+            #"[{"vhost":"/","upstream":"far","type":"exchange","exchange":"events","uri":"amqp://far","status":"\#(status)"}]"#
+        return Broker(
+            exchangeList: [events],
+            policyList: [
+                PolicyInfo(
+                    vhost: "/", name: "federate", pattern: "^events", appliesTo: "all",
+                    definition: ["federation-upstream": "far"])
+            ],
+            parameters: [ParameterInfo(vhost: "/", component: "federation-upstream", name: "far", value: upstream)],
+            links: Fixture.decoded(link))
+    }
+
+    /// Seen on RabbitMQ 4.3.6.
+    @Test(
+        "whatever stops an exchange's federation link deletes its backlog, unless the link is down or its upstream keeps it"
+    )
+    func federationBacklog() async throws {
+        let broker = federated()
+        var reprioritised = broker.policyList[0]
+        reprioritised.priority = 1
+        let limits = PolicyInfo(
+            vhost: "/", name: "limits", pattern: "", appliesTo: "all", definition: ["max-length": 5])
+        let changes: [Change] = [
+            .restartLink(id("exchange events from far")), .setPolicy(reprioritised),
+            .clearPolicy(id("federate"), isOperator: false), .set(.operatorPolicy(limits)),
+            .setParameter(
+                id("far"), component: "federation-upstream",
+                value: ["uri": "amqp://other", "resource-cleanup-mode": "never"]),
+            .clearParameter(id("far"), component: "federation-upstream"), .deleteExchange(id("events")),
+            .deleteVhost("/"),
+            .setParameter(id("unused"), component: "federation-upstream-set", value: .array([])),
+        ]
+        var unlisted = broker
+        unlisted.links = nil
+        for change in changes {
+            #expect(
+                try await broker.predicts(change).hasPrefix(
+                    "The backlog on the upstream will be deleted (an unknown number"), "\(change)")
+            for safe in [federated(status: "error"), federated(upstream: ["resource-cleanup-mode": "never"])] {
+                #expect(try await SideEffects.read([change], at: safe).isHarmless, "\(change)")
+            }
+        }
+        #expect(try await unlisted.predicts(.setPolicy(reprioritised)).hasPrefix("The backlog"))
+        #expect(try await broker.predicts(.setPolicy(broker.policyList[0])) == "")
+        var bound = broker
+        bound.bindingList = [BindingInfo(vhost: "/", source: "events", destination: "inbox")]
+        #expect(try await bound.predicts(.unbind(bound.bindingList[0])).contains("will lead to no queue"))
+        var unfederated = broker
+        unfederated.policyList = []
+        #expect(
+            try await unfederated.predicts(.setPolicy(reprioritised)).hasPrefix("New audit finding for upstream far"))
+    }
+
+    private func shovel(_ fields: [String: JSONValue]) -> ParameterInfo {
+        let uris: [String: JSONValue] = ["src-uri": "amqp://", "dest-uri": "amqp://"]
+        return ParameterInfo(vhost: "/", component: "shovel", name: "s", value: .object(uris.merging(fields) { $1 }))
+    }
+
+    @Test("a change names the shovels that it affects, and no others")
+    func shovels() async throws {
+        let binding = BindingInfo(vhost: "/", source: "events", destination: "other")
+        let delete = Change.deleteQueue(id("jobs"))
+        let restart = Change.restartShovel(id("s"))
+        let unconfirmed = shovel(["src-queue": "jobs", "ack-mode": "on-publish"]).value
+        let cases: [([String: JSONValue], Change, String?)] = [
+            (["dest-queue": "jobs"], delete, "It will keep running and drop every message."),
+            (["dest-queue": "jobs", "dest-protocol": "local"], delete, "will stop moving messages"),
+            (["dest-address": "/queues/jobs", "dest-protocol": "amqp10"], delete, "will declare jobs again"),
+            (
+                ["dest-queue": "jobs", "dest-uri": "amqp://u:p@mq:5672/%2f"], delete,
+                "queue jobs on mq:5672. If that is this broker"
+            ),
+            (["dest-queue": "jobs", "dest-uri": "amqp:///staging"], delete, nil),
+            (["src-queue": "jobs", "src-uri": "amqp://mq"], delete, nil),
+            (["src-queue": "jobs"], delete, "will declare jobs again"),
+            (["dest-exchange": "events"], .unbind(binding), "keep running and drop every message"),
+            (
+                ["dest-exchange": "events", "dest-uri": "amqp://mq"], .deleteQueue(id("other")),
+                "loses its last queue. If that is this broker"
+            ),
+            (["src-queue": "jobs", "src-predeclared": true], delete, "will stop moving messages"),
+            (
+                [:], .setParameter(id("s"), component: "shovel", value: shovel(["dest-exchange": "unbound"]).value),
+                "The shovel drops every message"
+            ),
+            (["src-queue": "jobs"], restart, "may arrive twice"),
+            (["src-queue": "jobs", "ack-mode": "no-ack"], restart, "may be lost, because the ack mode is no-ack"),
+            (["src-exchange": "events"], restart, "temporary queue of the shovel s is deleted"),
+            (
+                ["src-queue": "jobs"], .setParameter(id("s"), component: "shovel", value: unconfirmed),
+                "With the ack mode on-publish"
+            ),
+        ]
+        for (fields, change, words) in cases {
+            let broker = Broker(
+                queueList: [queue("jobs"), queue("other")],
+                exchangeList: [exchange("", "direct"), exchange("events"), exchange("unbound")],
+                bindingList: [binding], parameters: [shovel(fields)])
+            let said = try await broker.predicts(change)
+            #expect(words.map { said.contains($0) } ?? said.isEmpty, "\(fields): \(said)")
+        }
+    }
+
+    @Test("what the user may not read is named as not checked")
+    func notChecked() async throws {
+        let said = try await Broker(queueList: [queue("jobs")], mayReadPlugins: false).predicts(
+            .deleteQueue(id("jobs")))
+        #expect(said == "Not checked: shovels and federation links (they require the monitoring tag).")
+    }
+
+    @Test("closing a consumer with automatic acks loses its deliveries", arguments: [true, false])
+    func automaticAcks(acknowledges: Bool) async throws {
+        var consumer = ConsumerInfo(consumerTag: "tag")
+        consumer.queue = id("jobs")
+        consumer.ackRequired = acknowledges
+        consumer.channelDetails = ChannelDetails(connectionName: "client")
+        let said = try await Broker(queueList: [queue("jobs")], consumerList: [consumer]).predicts(
+            .closeConnection("client"))
+        #expect(acknowledges ? said.isEmpty : said.hasSuffix("are lost, not requeued."))
+    }
+
+    @Test("a new dead-letter queue names the policy that would empty it")
+    func deadLetterPolicy() async throws {
+        let work = QueueSettings(arguments: ["x-dead-letter-exchange": "", "x-dead-letter-routing-key": "jobs.dlq"])
+        let broker = Broker(policyList: [policy(["message-ttl": 1_000])])
+        let said = try await broker.predicts(
+            .declareQueue(id("jobs.dlq"), QueueSettings()), .declareQueue(id("jobs"), work))
+        #expect(said == "The policy cap also matches jobs.dlq, and will drop dead letters there: message-ttl=1000.")
+        #expect(try await broker.predicts(.declareQueue(id("jobs"), QueueSettings())) == "")
+        #expect(try await broker.predicts(.declareQueue(id("jobs"), work)).hasSuffix("there is no queue jobs.dlq."))
+    }
+
+    @Test("a form whose change has side effects leads to a confirmation, and sends nothing before")
+    func formAsks() throws {
+        var state = try Fixture.console(monitor: Fixture.objects())
+        let asked = state.press(["P", .enter])
+        let effects = state.answer(asked, with: SideEffects(overflows: [id("invoices"): .init(count: 1)]))
+        #expect(!(asked + effects).contains { if case .perform = $0 { true } else { false } })
+        #expect(state.render().text.contains("A length limit drops 1 message from the head of invoices."))
+        #expect(state.press([.tab, .enter]).contains { if case .perform = $0 { true } else { false } })
+    }
+
+    @Test("no to the side effects of a form brings the form back with what was typed")
+    func formComesBack() throws {
+        var state = try Fixture.console(monitor: Fixture.objects())
+        _ = state.press(["P"])
+        state.enter(text: "typed")
+        let typed = try #require(state.form).fields.map(\.text)
+        let asked = state.press([.enter])
+        _ = state.answer(asked, with: SideEffects(overflows: [id("invoices"): .init(count: 1)]))
+        #expect(state.form == nil && state.press([.escape]).isEmpty)
+        #expect(state.form?.fields.map(\.text) == typed && typed.contains { $0.contains("typed") })
+        #expect(state.press([.escape]).isEmpty && state.dialog == nil)
+    }
+
+    @Test("marked queues are not deleted before their common side effects are on the screen")
+    func marked() throws {
+        var state = try Fixture.console(monitor: Fixture.objects())
+        let asked = state.press(["j", " ", " ", .control("d")])
+        #expect(state.press([.tab, .enter]).isEmpty)
+        _ = state.answer(asked, with: SideEffects(exchanges: [exchange("events")]))
+        #expect(state.render().text.contains("Also deletes 1 auto-delete exchange: events."))
+        #expect(state.press([.enter]).contains(.perform(deletion("orders.eu"))))
+    }
+
+    @Test("a screen that is too low for all sentences says how many lines are missing")
+    func lowScreen() throws {
+        var state = try Fixture.console(columns: 60, rows: 10, monitor: Fixture.objects())
+        let effects = SideEffects(warnings: [.deadLettersLost: ["a"], .alternateLost: ["b"], .retention: ["c"]])
+        let asked = state.press([.control("d")])
+        _ = state.answer(asked, with: effects)
+        #expect(state.render().text.contains(" 3 more: pgdn "))
+    }
+
+    @Test("a protected queue or vhost cannot be deleted, and the key says why")
+    func protection() async throws {
+        let protected = queue("jobs") { $0.isProtected = true }
+        var state = try Fixture.console(monitor: Fixture.monitor(queues: [protected]))
+        _ = state.press([.control("d")])
+        #expect(state.dialog == nil && state.status?.text.contains("the queue is protected") == true)
+        await #expect(throws: EndpointError.self) { try await Broker(queueList: [protected]).says(deletion("jobs")) }
+
+        var vhost = VhostInfo(name: "shop")
+        vhost.isProtected = true
+        let monitor = Fixture.monitor { $0[.listedVhosts] = Sample(value: [ListedVhost(info: vhost)]) }
+        state = try Fixture.console(monitor: monitor, panel: .vhosts)
+        #expect(state.refusal(of: .deleteVhost)?.hasPrefix("the vhost is protected from deletion") == true)
+    }
+}

@@ -1,0 +1,312 @@
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenPanelKit
+import WarrenTerminal
+import Testing
+
+@testable import WarrenChanges
+@testable import WarrenConsoleApp
+@testable import WarrenConsoleKit
+@testable import WarrenMonitor
+@testable import WarrenOverviewPanels
+@testable import WarrenQueuePanels
+@testable import WarrenReports
+
+extension ConsoleState {
+    /// The lines of a box of the overview with its border, single-spaced and without meters and charts.
+    fileprivate func box(_ box: DashboardBox) -> [String] {
+        guard let area = OverviewPanel.layout(self, focus: OverviewPanel.focus(self)).areas[box] else { return [] }
+        return lines[(ChromeLayout(size).panel.row + area.row)...].prefix(area.rows).map { line in
+            line.dropFirst(area.column).prefix(area.columns).split {
+                $0 == " " || $0 == "·" || ("─"..."▪").contains($0)
+            }
+            .joined(separator: " ")
+        }
+    }
+
+    /// The texts that are missing from a box.
+    fileprivate func missing(_ texts: [String], in box: DashboardBox) -> [String] {
+        let lines = self.box(box)
+        return texts.filter { text in !lines.contains { " \($0) ".contains(" \(text) ") } }
+    }
+
+    fileprivate mutating func click(on text: String) throws -> [Effect] {
+        let row = try #require(lines.lastIndex { $0.contains(text) })
+        let column = lines[row].split(separator: text, omittingEmptySubsequences: false)[0].count
+        return update(.mouse(MouseEvent(column: column, row: row, button: .left)), at: now)
+    }
+
+    fileprivate mutating func receive(at seconds: Int, _ change: (inout MonitorState) -> Void) {
+        var next = monitor
+        next.time = .seconds(seconds)
+        (next.overview.sampledAt, next.queues.sampledAt) = (next.time, next.time)
+        (next.exchanges.sampledAt, next.channels.sampledAt) = (next.time, next.time)
+        change(&next)
+        _ = update(.monitor(next.examined), at: next.time)
+    }
+}
+
+private func dashboard(
+    _ columns: Int = 80, _ rows: Int = 24, _ change: (inout MonitorState) -> Void = { _ in }
+) throws -> ConsoleState {
+    try Fixture.console(columns: columns, rows: rows, monitor: Fixture.objects(change), panel: .overview)
+}
+
+@Suite("the overview as a dashboard")
+struct DashboardTests {
+    @Test("each size has all boxes, with the broker's figures", arguments: [(80, 24), (120, 40), (200, 55)])
+    func figures(columns: Int, rows: Int) throws {
+        let state = try dashboard(columns, rows)
+        let expected: [DashboardBox: [String]] = [
+            .messages: ["Messages", "in 2400/s", "out 1950/s", "ready 31.2k"],
+            .confirms: [
+                "Confirms", "818/s", "37 waiting", "0 late",
+                "no confirms:" + (columns > 80 ? " order-taker, 360/s" : ""),
+            ],
+            .unacked: ["Unacked 212", "payments 10/10", "invoices 50"],
+            .attention: ["Needs attention 3", "payments", "drops 12/s as unroutable:"],
+            .queues: ["Queues", "payments", "211", "orders.eu", "1900", "+120"],
+            .exchanges: [
+                "Exchanges", "orders", "820/s", columns > 80 ? "orders.eu 820/s" : "3 queues", "✖ no queue",
+            ],
+            .nodes: ["Nodes 3 of 3 up", "212M", "RabbitMQ 3.10.8"],
+        ]
+        let missing = expected.flatMap { state.missing($0.value, in: $0.key) }
+        #expect(missing.isEmpty, "\(state.render().text)")
+        #expect(state.box(.confirms).count { $0.contains("waiting") } == 1)
+    }
+
+    @Test("a large screen has more boxes, and no box ends in many blank rows")
+    func large() throws {
+        let state = try dashboard(200, 55)
+        let layout = OverviewPanel.layout(state, focus: .queues)
+        #expect(layout.areas.count == DashboardBox.allCases.count && layout.queueCharts != nil)
+        let areas = layout.areas.values + [layout.queueCharts, layout.exchangeCharts].compactMap { $0 }
+        #expect(areas.reduce(0) { $0 + $1.columns * $1.rows } == state.panelSize.columns * state.panelSize.rows)
+        for box in [DashboardBox.attention, .queues, .exchanges, .clients, .nodes] {
+            #expect(state.box(box).count(where: \.isEmpty) < 5, "\(box)")
+        }
+    }
+
+    @Test("at 40×10 the totals and the worst problem are whole, and Tab reaches every box")
+    func small() throws {
+        var state = try dashboard(40, 10)
+        #expect(state.lines[2] == " in 2400/s  out 1950/s  ready 31.2k")
+        #expect(state.missing(["audit", "drops 12/s as unroutable:"], in: .attention).isEmpty)
+        for title in ["Queues", "Exchanges", "Nodes", "Messages", "Confirms", "Unacked", "Needs attention"] {
+            _ = state.press([.tab])
+            #expect(state.lines.contains { $0.hasPrefix("╭─ \(title) ") }, "\(title)")
+        }
+    }
+
+    @Test("Tab and clicks move the focus, Enter opens the full panel at the selected row, and Esc returns")
+    func focus() throws {
+        var state = try dashboard(120, 40)
+        _ = state.press([.tab, "j", "j", .enter])
+        #expect(state.keyScope == .panel(.queues) && state.targetQueue?.name == "orders.eu")
+        _ = state.press([.escape])
+        _ = try state.click(on: "Confirms")
+        #expect(OverviewPanel.focus(state) == .confirms && state.refusal(of: .purgeQueue) != nil)
+        _ = state.press([.enter])
+        #expect(state.panel == .channels)
+        _ = state.press([.escape])
+        _ = try state.click(on: "rabbit@mq-2") + state.click(on: "rabbit@mq-2")
+        #expect(state.keyScope == .panel(.nodes) && state.targetObject == .node("rabbit@mq-2"))
+    }
+
+    @Test("a queue is purged and declared without leaving the overview, and the selection follows its queue")
+    func changes() throws {
+        var state = try dashboard()
+        _ = state.press([.tab, "j", "j"])
+        state.receive(at: 62) { $0.queues.value?.items.removeAll { $0.name == "payments" } }
+        _ = state.press(["p"])
+        #expect((state.dialog as? ConfirmDialog)?.mutation == .purgeQueue(QueueID(vhost: "/", name: "orders.eu")))
+        _ = state.press([.escape, .backTab, "c"])
+        state.enter(text: "new")
+        for case .perform(let mutation) in state.pressAndCheck([.enter]) {
+            _ = state.update(.performed(mutation, .success(.accepted)), at: state.now)
+        }
+        #expect(state.targetQueue?.name == "new", "before the broker lists the queue")
+        var unlisted = state
+        unlisted.receive(at: 120) { _ in }
+        #expect(unlisted.missing(["new", ">new"], in: .queues).count == 2)
+        state.receive(at: 70) { $0.queues.value?.items.append(Fixture.stub("new")) }
+        #expect(state.panel == .overview && state.targetQueue?.name == "new", "\(state.render().text)")
+        #expect(state.missing([">new"], in: .queues).isEmpty)
+    }
+
+    @Test("a problem names the key that fixes it, and that key works; a read-only console names none")
+    func remedies() throws {
+        var state = try dashboard(120, 40)
+        #expect(
+            state.box(.attention)[1...2] == [
+                ">✖ audit drops 12/s as unroutable: it has no binding (30s average) >4m b bind",
+                "▲ payments no ack for 4m from Bunny 10.0.4.19:50000, which holds 10 messages; 211 ready >4m x close",
+            ])
+        _ = state.press(["j", "x"])
+        #expect((state.dialog as? ConfirmDialog)?.mutation.target.name == Fixture.channels[2].connectionName)
+        let barred = try Fixture.console(monitor: Fixture.objects(), isReadOnly: true, panel: .overview)
+        #expect(barred.box(.attention)[1].hasSuffix(">4m"))
+    }
+
+    @Test("a stuck consumer whose queue is full is one line with both", arguments: ["reject-publish", "drop-head"])
+    func stuckAndFull(overflow: String) throws {
+        var queue = Fixture.stalled(ready: 5_000)
+        queue.arguments = ["x-max-length": 5_000, "x-overflow": .string(overflow)]
+        let state = try Fixture.console(monitor: Fixture.monitor(queues: [queue]), panel: .overview)
+        let line = try #require(state.verdict.alarms.first)
+        #expect(state.alarms == ["stuck-consumer payments"] && line.effects.map(\.kind) == [.queueFull])
+        #expect(line.severity == (overflow == "drop-head" ? .critical : .warning))
+        #expect(
+            state.box(.attention)[2].contains(
+                overflow == "drop-head" ? "drops its oldest" : "refuses publishes at 2.0/s"))
+    }
+
+    @Test("old dead letters are no alarm, and the key of their line sends them back")
+    func deadLetters() throws {
+        var state = try dashboard { monitor in
+            monitor.queues.value?.items[1].arguments = ["x-dead-letter-exchange": "orders"]
+            let binding = BindingInfo(vhost: "/", source: "orders", destination: Fixture.names[4], routingKey: "#")
+            monitor.wiring.value = Wiring(bindings: [binding], consumers: [])
+        }
+        #expect(state.verdict.notes.map(\.problem.kind) == [.oldDeadLetters])
+        _ = state.press(["G", "k", .enter, "G", "M"])
+        #expect(state.panel == .diagnosis && state.form?.fields[1].text == "their origin" && state.form?.problem == nil)
+        _ = state.press([.escape, "2", "/"] + Fixture.names[4].map(Key.character) + [.enter, "M"])
+        #expect(state.panel == .queues && state.form?.fields[1].text == "their origin")
+    }
+
+    @Test("a problem counts from when it appeared, and one that was there before is marked as older")
+    func since() throws {
+        var monitor = Fixture.objects()
+        var examiner = Examiner()
+        examiner.examine(&monitor)
+        monitor.time = .seconds(100)
+        monitor.nodes.value?[1].diskFreeAlarm = true
+        examiner.examine(&monitor)
+        let ages = Verdict(monitor.problems).alarms.map { $0.problem.age(at: .seconds(130)) }
+        #expect(ages.first == "30s" && ages.dropFirst().allSatisfy { $0?.hasPrefix(">5m") == true }, "\(ages)")
+    }
+
+    @Test("a filter hides no problem")
+    func filtered() throws {
+        var state = try dashboard()
+        let alarms = state.alarms
+        let header = state.lines[0]
+        state.enter(text: "2/none")
+        #expect(state.queues.rows.isEmpty && state.alarms == alarms && state.lines[0] == header)
+    }
+
+    @Test("one cause is one line: a node with its queues, an exchange with its publisher")
+    func causes() throws {
+        let state = try dashboard { monitor in
+            monitor.nodes.value?[0].running = false
+            for place in 0...2 { monitor.queues.value?.items[place].state = "down" }
+            monitor.channels.value?.items[1].messageStats?.dropUnroutable = Measured(700, rate: 12)
+        }
+        #expect(state.alarms == ["node-down rabbit@mq-1", "unroutable audit", "stuck-consumer payments"])
+        #expect(state.verdict.alarms.map(\.effects.count) == [3, 0, 0])
+        #expect(state.verdict.alarms[1].problem.cause.clients.map(\.name) == ["order-taker"])
+    }
+
+    @Test("the header sums the problems up on every panel, and is green only without any")
+    func header() throws {
+        var state = try dashboard(120, 40) { monitor in
+            monitor.capabilities?.user = EndpointUser(name: "ops", tags: [.monitoring])
+        }
+        #expect(state.lines[0].hasPrefix(" http://mq.example:15672  RabbitMQ 3.10.8  ops  vhost:all  nodes 3/3 "))
+        #expect(state.lines[0].hasSuffix(" ✖ 1 critical  ▲ 2 warnings  ● live 5s"))
+        _ = state.press(["6"])
+        state.receive(at: 120) {
+            $0.exchanges.sampledAt = .seconds(60)
+            $0.channels.sampledAt = .seconds(60)
+        }
+        #expect(state.lines[0].contains("✖ 1 critical  ▲ 2 warnings"), "the exchanges are not polled here")
+        state.receive(at: 125) { monitor in
+            monitor.exchanges.value = nil
+            monitor.overview.value?.messageStats.dropUnroutable = nil
+            monitor.queues.value = Page(whole: [Fixture.stub("calm")])
+        }
+        #expect(state.lines[0].contains("✓ no problems"))
+        state.receive(at: 130) { $0.overview.value?.ratesMode = "none" }
+        #expect(state.lines[0].contains("  no problem seen"))
+    }
+
+    @Test("on LavinMQ 2.9.1, which counts only the frames of confirms, nothing is said to wait or to be refused")
+    func lavinMQ() throws {
+        let state = try dashboard(160, 48) {
+            $0.capabilities = EndpointCapabilities(product: .lavinMQ, version: "2.9.1")
+        }
+        #expect(state.missing(["ack frames", "LavinMQ does not report waiting or nacks"], in: .confirms).isEmpty)
+        #expect(state.missing(["late", "refused", "confirmed"], in: .confirms).count == 3)
+    }
+
+    @Test("kept samples without counts, as LavinMQ's, do not end the time without an ack")
+    func samplesWithoutCounts() {
+        var points = Ring<QueuePoint>(capacity: 4)
+        var queue = Fixture.stalled(ready: 5)
+        points.record(QueuePoint(queue, at: .seconds(1)))
+        queue.messagesUnacknowledged = nil
+        points.record(QueuePoint(queue, at: .seconds(9)))
+        #expect(points.lastAckTime == .seconds(1))
+    }
+
+    @Test("charts span a minute, ten minutes or an hour, and a time without samples is a gap")
+    func spans() throws {
+        var state = try dashboard()
+        for minute in 2...40 where !(20...29).contains(minute) {
+            state.receive(at: minute * 60) { monitor in
+                monitor.overview.interval = .seconds(60)
+                _ = monitor.history.record(Fixture.overview(step: minute), at: monitor.time)
+            }
+        }
+        var shown: [[Double?]] = []
+        for span in ["10m", "1h", "1m"] {
+            _ = state.update(.key("t"), at: state.now)
+            #expect(state.missing(["Messages \(span)"], in: .messages).isEmpty)
+            shown.append(state.traffic("in", nil, .publish, \.publish).values(span == "1h" ? 12 : 2))
+        }
+        #expect(shown[0] == [2_925, 3_050] && shown[2] == [3_087.5, 3_100])
+        #expect(shown[1].map { $0 != nil } == [0, 0, 0, 1, 1, 1, 1, 1, 0, 1, 1, 1].map { $0 == 1 })
+    }
+
+    @Test("the welcome covers no box, and the first key gives its rows back")
+    func welcome() throws {
+        var settings = ConsoleSettings(themes: try Fixture.themes.get())
+        settings.welcome = Welcome(readyLine: "ready amqp=[::1]:5672 http=[::1]:15672", user: nil, keepsUsers: true)
+        var state = ConsoleState(settings: settings, monitor: Fixture.objects(), size: Size(columns: 80, rows: 24))
+        let first = try #require(state.lines.firstIndex { $0.contains("Listening on amqp://[::1]:5672") })
+        #expect(first < 22 && state.lines[first - 1].hasPrefix("╰") && state.lines[first - 3].hasPrefix("╭─ Nodes"))
+        _ = try state.update(.tick, at: state.now) + state.click(on: "mq-2")
+        #expect(state.targetObject == .node("rabbit@mq-2"))
+        _ = state.press([.tab])
+        #expect(state.lines[21].hasPrefix("╰"))
+    }
+
+    @Test("a figure that the broker does not give is left out with the reason")
+    func gaps() throws {
+        let state = try dashboard(120, 40) { $0.overview.value?.ratesMode = "none" }
+        for box in [DashboardBox.messages, .confirms, .exchanges] {
+            #expect(state.missing(["rates_mode is none"], in: box).isEmpty, "\(box)")
+        }
+    }
+
+    @Test("of many queues the worst and the busiest are shown, also if they are not among the 500 fullest")
+    func many() throws {
+        var rig = try CountingRig { rig in
+            rig.queues[3] = Fixture.stalled(ready: 3)
+            rig.problems = Fixture.monitor(queues: [rig.queues[3]]).examined.problems
+            rig.queues[5] = Fixture.queue("hot", "classic", ready: 0, unacked: 0, rates: (900, 900, 900), consumers: 1)
+        }
+        rig.type("1")
+        let hot = QueueID(vhost: "/", name: "hot")
+        let now = rig.state.now
+        rig.handle(.news([OverviewPanel.change { $0.ranking.receive([hot], vhost: nil, at: now) }]))
+        rig.pass(11)
+        #expect(rig.state[OverviewPanel.self].dashboard.queues.prefix(2).map(\.id.name) == ["payments", "hot"])
+        #expect(rig.state.missing(["of 2,000", "hot"], in: .queues).isEmpty && rig.pages == 0)
+        var ranking = rig.state[OverviewPanel.self].ranking
+        let requests = [100, 130, 131].map { ranking.follow(rig.state.monitor, at: .seconds($0)).count }
+        #expect(requests == [0, 1, 0], "the broker ranks by rate every two minutes at most")
+    }
+}

@@ -1,0 +1,35 @@
+import WarrenManagementModel
+import WarrenPanelKit
+import WarrenMonitor
+import Foundation
+import WarrenChanges
+import WarrenDrillModel
+import WarrenMessagesModel
+
+@testable import WarrenAdminPanels
+@testable import WarrenConsoleApp
+@testable import WarrenOverviewPanels
+@testable import WarrenQueuePanels
+
+/// What the workers of panels post, as the console receives it.
+extension ConsoleEvent {
+    static func read(_ news: ReadNews) -> Self { .news([.news(news)]) }
+    static func moving(_ tally: MoveTally) -> Self { .news([.moving(tally)]) }
+    static func drilled(_ report: DrillReport) -> Self { .news([.drilled(report)]) }
+    static func glance(of name: String, _ result: Result<BrokerSummary, EndpointError>) -> Self {
+        .news([.glance(of: name, result)])
+    }
+}
+
+extension Effect {
+    static func read(_ command: ReadCommand) -> Self { .request(AnyRequest(base: command)) }
+    static func pollContexts(_ names: [String]) -> Self { .request(AnyRequest(base: PollContexts(names: names))) }
+}
+
+extension ActionRecord {
+    /// The record of a change that has ended.
+    init(_ mutation: Mutation, endpoint: String, time: Date, result: Result<MutationResult, EndpointError>) {
+        self.init(mutation, endpoint: endpoint, time: time)
+        end(with: result, at: time)
+    }
+}
