@@ -2,10 +2,13 @@ internal import WarrenAMQP
 
 /// The `expiration` property: milliseconds to live, as text (RabbitMQ, "Time-To-Live and Expiration").
 enum Expiration {
-    /// The longest that RabbitMQ takes: 100 years of 365 days, in milliseconds.
+    /// The longest expiration that RabbitMQ accepts: 100 years of 365 days, in milliseconds.
     static let maxMilliseconds: Int64 = 100 * 365 * 24 * 60 * 60 * 1000
 
-    /// Reads the property; nil without it. Throws RabbitMQ's errors.
+    /// Parses the property. Returns nil if the message does not have one.
+    ///
+    /// - Throws: `PRECONDITION_FAILED`, with RabbitMQ's text, if the value is not a whole number from 0 to
+    ///   `maxMilliseconds`.
     @inline(__always)
     static func milliseconds(_ text: UnsafeRawBufferPointer?) throws(ProtocolException) -> UInt64? {
         guard let text else { return nil }

@@ -4,8 +4,9 @@ internal import WarrenJournal
 extension Node {
 
     /// Removes an acknowledged message. If no other queue has it and it is not on disk yet, its publisher is confirmed
-    /// at once: a crash loses nothing (RabbitMQ, "Publisher Confirms": "when it is delivered and acknowledged"). Within
-    /// a commit the publisher waits for the disk, because a crash may undo the commit with all that it has published.
+    /// at once: a crash loses nothing (RabbitMQ, "Publisher Confirms": "when it is delivered and acknowledged"). During
+    /// a commit the publisher waits for the disk, because a crash may undo the commit and everything that it has
+    /// published.
     @inline(__always)
     func acknowledge(_ entry: QueueEntry, of queue: Queue) {
         guard mayConfirmEarly else { return drop(entry, of: queue) }
@@ -35,7 +36,8 @@ extension Node {
         store.end(entry, of: queue)
     }
 
-    /// Notes that a message was delivered, for the record of an orderly stop and for the mirrors.
+    /// Records that a message was delivered. The mirrors need to know this, and a clean shutdown writes it to the
+    /// journal.
     @inline(__always)
     func noteDelivered(_ entry: QueueEntry, of queue: Queue) {
         guard let classic = queue.stored else { return }
@@ -46,7 +48,7 @@ extension Node {
     /// Settles a delivery: the message is requeued, dead-lettered or removed.
     func settle(_ entry: QueueEntry, of queue: Queue, _ settlement: Settlement) {
         if entry.isRelayed || queue.isStale(entry) {
-            // The message is not among this node's present contents: only the reference to it is released.
+            // The message is not in this node's current copy of the queue, so only the reference to it is released.
             queue.relayedUnacked -= 1
             store.forget(entry)
         } else {

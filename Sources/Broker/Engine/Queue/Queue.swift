@@ -18,7 +18,7 @@ final class Queue {
     /// Metadata index of the declaration. A queue that is deleted and declared again gets a new id.
     let id: UInt64
     let name: String
-    /// Refers to its queues, too, until they are deleted or the node ends.
+    /// The virtual host also refers to its queues. The cycle is broken when a queue is deleted or the node shuts down.
     let virtualHost: VirtualHost
     let settings: QueueDefinition
     /// Unowned: the node outlives everything it owns.
@@ -42,11 +42,11 @@ final class Queue {
     @exclusivity(unchecked) var unackedCount = 0
     @exclusivity(unchecked) var unackedBytes = 0
     @exclusivity(unchecked) var unackedPersistentBytes = 0
-    /// Unacknowledged deliveries that another node has made, or that are stale; see `isStale`.
+    /// The number of unacknowledged deliveries that were made by another node or are stale; see `isStale`.
     @exclusivity(unchecked) var relayedUnacked = 0
     /// Marks the deliveries of this node's current term as leader: 0 or `QueueEntry.oddTerm`.
     @exclusivity(unchecked) var termFlag: UInt32 = 0
-    /// Messages that were taken for a `basic.get` or for the management API, and are not with a client yet.
+    /// Messages that were taken for a `basic.get` or for the management API, and have not been handed to a client yet.
     var pendingGets = 0
 
     /// Requests that wait for the first message, for dead letters, or for the next leader.
@@ -58,7 +58,7 @@ final class Queue {
     var samples = CounterSamples(MessageCounters())
     var growth = QueueGrowth()
     @exclusivity(unchecked) var isDeleted = false
-    /// Its place in the node's list of queues.
+    /// The queue's index in the node's list of queues.
     var listPosition = 0
 
     init(id: UInt64, name: String, virtualHost: VirtualHost, settings: QueueDefinition, node: Node) {
@@ -84,8 +84,8 @@ final class Queue {
     /// Whether the queue and its persistent messages survive a restart. An exclusive queue ends with its connection.
     var isDurable: Bool { settings.isDurable && settings.exclusiveOwner == nil }
 
-    /// Where this node sends the queue's dead letters. Nil unless it holds the contents, because only the home
-    /// dead-letters. Nil if the queue is deleted: its messages end with it.
+    /// Where this node sends the queue's dead letters. Nil if the messages are on another node, because only the home
+    /// node dead-letters them. Also nil if the queue is deleted, because its messages are discarded with it.
     var deadLetters: DeadLetterTarget? { isLocal && !isDeleted ? deadLetterTarget : nil }
 
     // MARK: Contents
@@ -111,13 +111,13 @@ final class Queue {
         }
     }
 
-    /// The same, made empty if there are none yet. Nil for a quorum queue.
+    /// Returns `stored`, first creating an empty copy if there is none yet. Nil for a quorum queue.
     func storedOrNew() -> ClassicQueue? {
         if let relayed, relayed.copy == nil { relayed.copy = ClassicQueue(self) }
         return stored
     }
 
-    /// A mirrored queue has got a new leader: this node or another. The stored messages stay.
+    /// Switches a mirrored queue to a new leader, which is this node or another one. The stored messages are kept.
     func switchLeader(to leader: UInt32) {
         currentContents =
             leader == node.number
@@ -126,7 +126,8 @@ final class Queue {
         node.topology.invalidateRoutes()
     }
 
-    /// Ready messages. Of a relayed queue and of a quorum queue: as last reported to this node.
+    /// The number of ready messages. For a relayed queue or a quorum queue, this is the count last reported to this
+    /// node.
     var readyCount: Int {
         switch contents {
         case .classic(let classic): classic.readyCount
@@ -137,8 +138,11 @@ final class Queue {
 
     // MARK: Requests
 
-    /// Carries out a declaration of the existing queue, a deletion, a purge, a `basic.consume` or a `basic.get`. Returns
-    /// nil if the answer comes later, through `Node.answer`.
+    /// Carries out a declaration of the existing queue, a deletion, a purge, a `basic.consume` or a `basic.get`.
+    /// Returns nil if the answer comes later, through `Node.answer`.
+    ///
+    /// - Throws: The error for the client if the request is refused, for example because the queue is in exclusive use
+    ///   or its home node is down.
     func carryOut(_ request: Request, from origin: Origin) throws(ProtocolException) -> Answer? {
         switch contents {
         case .classic(let classic): try classic.carryOut(request, from: origin)
@@ -147,7 +151,7 @@ final class Queue {
         }
     }
 
-    /// Keeps a request until `retryPostponed`.
+    /// Keeps a request until `retryPostponed` is called.
     func postpone(_ request: Request, from origin: Origin) {
         postpone(PendingRequest(request: request, origin: origin, virtualHost: virtualHost))
     }
@@ -171,15 +175,15 @@ final class Queue {
         }
     }
 
-    /// Tells the queue's home or leader of a settlement; `Node.settle` does this node's part. Returns false if the queue
-    /// has forgotten the delivery, so that the settlement has no effect.
+    /// Sends a settlement to the queue's home or leader. `Node.settle` does this node's part. Returns false if the
+    /// queue has forgotten the delivery, so that the settlement has no effect.
     @inline(__always) @discardableResult
     func forward(_ settlement: Settlement, of delivery: UnackedDelivery, on channel: Channel) -> Bool {
         switch contents {
         case .classic:
             guard mirroring != nil else { return true }
             guard delivery.entry.isRelayed else { return !isStale(delivery.entry) }
-            // The leader before this node has made the delivery.
+            // The delivery was made by the previous leader.
             _ = channel.settleRelayed(delivery, settlement)
             return false
         case .relayed(let relayed): return channel.settleRelayed(delivery, settlement) == relayed.home
@@ -206,7 +210,7 @@ final class Queue {
 
     /// Puts a message back at its position, without marking it redelivered.
     func putBack(_ entry: QueueEntry) {
-        // Another node requeues its own deliveries, and a deleted queue takes none: release the message.
+        // Only release the message: another node requeues its own deliveries, and a deleted queue accepts none.
         guard let classic, !isDeleted, !entry.isRelayed else {
             return mirroring == nil ? node.drop(entry, of: self) : node.store.forget(entry)
         }
@@ -215,8 +219,8 @@ final class Queue {
 
     // MARK: Consumers
 
-    /// The consumers that are not cancelled. A cancelled consumer stays in `consumers` for some ticks, and its channel may be
-    /// gone by then.
+    /// The consumers that are not cancelled. A cancelled consumer stays in `consumers` for a few ticks, and its channel
+    /// may be gone by then.
     var subscribed: [Consumer] { consumers.all.filter { !$0.isCancelled } }
 
     /// Whether the only consumer subscribed as exclusive.
@@ -244,7 +248,7 @@ final class Queue {
         resume(consumer)
     }
 
-    /// Lets a consumer take deliveries again, after its credit or its connection's room came back.
+    /// Lets a consumer take deliveries again, once it has credit again or its connection has room.
     func resume(_ consumer: Consumer) {
         switch contents {
         case .classic(let classic): classic.resume(consumer)

@@ -1,6 +1,6 @@
 internal import WarrenJournal
 
-/// One message in one queue: its sequence, which identifies it, the place of its record, and flags.
+/// One message in one queue: its sequence, which identifies it, the location of its record, and flags.
 ///
 /// An entry is in exactly one place: in the queue, or among the unacknowledged deliveries of a channel. Its record is
 /// in memory or, when the entry is cold, only in the journal.
@@ -9,14 +9,14 @@ struct QueueEntry: BitwiseCopyable {
     static let redelivered: UInt32 = 1
     /// Bit in `flags`: `delivery_mode` 2.
     static let persistent: UInt32 = 2
-    /// Bit in `flags`: the message is in the journal, so its end must be journaled too.
+    /// Bit in `flags`: the message is in the journal, so its removal must be journaled too.
     static let journaled: UInt32 = 4
     /// Bit in `flags`: the record is only in the journal and must be read back before delivery.
     static let cold: UInt32 = 8
     /// Bit in `flags`: the body is in chunks, which are separate records in the journal.
     static let chunked: UInt32 = 16
     /// Bit in `flags`, together with `journaled`: the message is in the journal only to free memory. It does not
-    /// survive a restart, so its end is not journaled.
+    /// survive a restart, so its removal is not journaled.
     static let spilled: UInt32 = 32
     /// Bit in `flags`: another node delivered the message; see `init(deliveryTag:relay:record:bodyBytes:flags:)`. Also
     /// set for `disowned` deliveries.
@@ -24,20 +24,22 @@ struct QueueEntry: BitwiseCopyable {
     /// Bit in `flags` of an unacknowledged delivery: changes each time this node stops leading the queue, so that older
     /// deliveries are recognised.
     static let oddTerm: UInt32 = 128
-    /// The bits from here on hold the low 24 bits of the number of the journal segment with the message. They are
-    /// unique: a journal never has that many segments at once.
+    /// The bits of `flags` from this position upwards hold the low 24 bits of the number of the journal segment that
+    /// contains the message. These identify the segment, because a journal never has that many segments at once.
     static let segmentShift: UInt32 = 8
 
     /// The `expiry` of a message that does not expire.
     static let never = UInt64.max
 
-    /// The bits of a sequence from here on hold the level, and those below the arrival.
+    /// The bits of a sequence from this position upwards hold the level. The bits below it hold the arrival number.
     static let levelShift: UInt64 = 54
 
-    /// Names the message in its queue, and gives its place: lower sequences are delivered first. Requeueing keeps it.
+    /// Identifies the message in its queue and determines its position: lower sequences are delivered first. A requeued
+    /// message keeps its sequence.
     ///
-    /// It has two parts. The arrival counts the queue's messages as they come. The level is how far the message's
-    /// priority is below the queue's highest; in a queue without priorities it is 0, and the sequence is the arrival.
+    /// A sequence has two parts. The arrival numbers the queue's messages in the order in which they were enqueued. The
+    /// level is how far the message's priority is below the queue's highest; in a queue without priorities it is 0, and
+    /// the sequence is the arrival.
     let sequence: UInt64
     /// The record's position in memory, or its location in the journal if the entry is cold.
     private let place: UInt64
@@ -47,7 +49,7 @@ struct QueueEntry: BitwiseCopyable {
     /// Holds `expiry`, `relay` or `subscription`. An entry has only one of them, and must fit into 32 bytes.
     private let detail: UInt64
 
-    /// A message whose record lies in memory.
+    /// A message whose record is in memory.
     @inline(__always)
     init(sequence: UInt64, record: RecordPosition, bodyBytes: UInt32, flags: UInt32, expiry: UInt64) {
         self.init(sequence: sequence, place: record.rawValue, bodyBytes: bodyBytes, flags: flags, detail: expiry)
@@ -80,7 +82,7 @@ struct QueueEntry: BitwiseCopyable {
         self.detail = detail
     }
 
-    /// Tells which of two messages has come first; see `sequence`.
+    /// The message's number in the order of arrival, regardless of its priority; see `sequence`.
     @inline(__always)
     var arrival: UInt64 { Self.arrival(of: sequence) }
     @inline(__always)
@@ -120,10 +122,11 @@ struct QueueEntry: BitwiseCopyable {
     var isRelayed: Bool { flags & Self.relayed != 0 }
     @inline(__always)
     var isJournaled: Bool { flags & Self.journaled != 0 }
-    /// Whether the message survives a restart, so that its end must be journaled.
+    /// Whether the message survives a restart, so that its removal must be journaled.
     @inline(__always)
     var survives: Bool { flags & (Self.journaled | Self.spilled) == Self.journaled }
-    /// Bytes of the body in the message's own record in the journal: chunks are records of their own.
+    /// The number of body bytes in the message's own journal record. It is 0 for a chunked body, whose chunks are
+    /// separate records.
     @inline(__always)
     var journaledBodyBytes: Int { isChunked ? 0 : Int(bodyBytes) }
     /// Bytes of the body if the message is persistent, otherwise 0.
@@ -132,13 +135,13 @@ struct QueueEntry: BitwiseCopyable {
     @inline(__always)
     var segment: UInt32 { flags >> Self.segmentShift }
 
-    /// Whether it is written down in this segment.
+    /// Whether the message is stored in the given journal segment.
     @inline(__always)
     func isJournaled(in segment: UInt64) -> Bool {
         isJournaled && self.segment == UInt32(truncatingIfNeeded: segment) & (.max >> Self.segmentShift)
     }
 
-    /// The flags of a message that is written down in a segment.
+    /// The flags of a message that is stored in the given journal segment.
     @inline(__always)
     static func flags(journaledIn segment: UInt64) -> UInt32 { persistent | journaled | bits(of: segment) }
 
@@ -159,7 +162,7 @@ struct QueueEntry: BitwiseCopyable {
             sequence: sequence, place: record.rawValue, bodyBytes: bodyBytes, flags: flags & ~Self.cold, detail: detail)
     }
 
-    /// The same message, written down at another location.
+    /// The same message, stored at another location in the journal.
     func moved(to location: JournalLocation) -> QueueEntry {
         guard !isCold else { return evicted(at: location) }
         var moved = self

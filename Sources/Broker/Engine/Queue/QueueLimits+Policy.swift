@@ -1,8 +1,8 @@
 internal import WarrenAMQP
 internal import WarrenManagementModel
 
-/// Merges a queue's arguments with its policy (RabbitMQ, "Policies"): of two numbers the smaller one applies, otherwise
-/// the argument.
+/// Merges a queue's arguments with its policy (RabbitMQ, "Policies"). If both set a number, the smaller one applies.
+/// For other settings the argument takes precedence.
 extension QueueLimits {
     func merged(with policy: Policy?, arguments: FieldTable) -> QueueLimits {
         guard let policy else { return self }
@@ -24,17 +24,20 @@ extension QueueLimits {
         merged.messageTTL = sooner(messageTTL, "message-ttl")
         merged.expires = sooner(expires, "expires")
         // For a quorum queue the policy's `overflow` overrides the argument (RabbitMQ 3.10, `rabbit_quorum_queue`).
-        let isOpen = arguments["x-overflow"] == nil || arguments[QueueArguments.type]?.text == QuorumSettings.type
-        if isOpen, let overflow = policy.definition["overflow"]?.text {
+        let isQuorum = arguments[QueueArguments.type]?.text == QuorumSettings.type
+        let policyDecidesOverflow = arguments["x-overflow"] == nil || isQuorum
+        if policyDecidesOverflow, let overflow = policy.definition["overflow"]?.text {
             merged.rejectsPublishes = overflow != "drop-head"
             merged.deadLettersRefused = overflow == "reject-publish-dlx"
         }
         if policy.doubt != nil {
-            // The undecided policy may refuse messages or dead-letter them, so the arguments drop nothing. The length
-            // stays limited, and the times of an operator policy hold: the choice of a name must not evade them.
+            // It is unknown which policy applies. The right one may refuse or dead-letter messages, so the arguments
+            // alone must not drop any. The length limit and the TTLs of an operator policy still apply, so that a
+            // client cannot evade them by its choice of a queue name.
             merged.rejectsPublishes = true
             merged.deadLettersRefused = false
-            (merged.messageTTL, merged.expires) = (sooner(nil, "message-ttl"), sooner(nil, "expires"))
+            merged.messageTTL = sooner(nil, "message-ttl")
+            merged.expires = sooner(nil, "expires")
         }
         return merged
     }
@@ -62,7 +65,7 @@ extension Policy {
 }
 
 extension Queue {
-    /// The policy that counts for the queue, merged with its operator policy; nil without any.
+    /// The queue's effective policy, merged with its operator policy; nil if it has neither.
     var policy: Policy? {
         policyChoice.current(in: virtualHost.policies, for: name, settings.isQuorum ? .quorumQueue : .classicQueue)
     }

@@ -2,25 +2,24 @@ internal import WarrenAMQP
 
 /// A queue's limits on length and lifetime (RabbitMQ, "Queue Length Limit", "Time-To-Live and Expiration").
 struct QueueLimits: Hashable {
-    /// Most ready messages.
+    /// The maximum number of ready messages.
     var maxLength: Int?
-    /// Most bytes of ready bodies.
+    /// The maximum total size of the bodies of ready messages, in bytes.
     var maxBytes: Int?
-    /// Over the length limit, refuse new messages instead of dropping the oldest.
+    /// Whether a full queue refuses new messages instead of dropping the oldest ones.
     var rejectsPublishes = false
-    /// Dead-letter the refused messages.
+    /// Whether refused messages are dead-lettered.
     var deadLettersRefused = false
-    /// Milliseconds that messages live.
+    /// The time to live of messages, in milliseconds.
     var messageTTL: UInt64?
     /// Milliseconds after which an unused queue is deleted.
     var expires: UInt64?
 
-    /// No limits.
     static let none = QueueLimits()
 
     var limitsLength: Bool { maxLength != nil || maxBytes != nil }
 
-    /// Whether so many messages or bytes exceed a limit.
+    /// Whether a queue with this many messages and bytes exceeds a limit.
     func isOver(count: Int, bytes: Int) -> Bool {
         if let maxLength, count > maxLength { return true }
         if let maxBytes, bytes > maxBytes { return true }
@@ -32,7 +31,9 @@ struct QueueLimits: Hashable {
     /// The longest TTL and the longest `expires` in a declaration: ten years of 365 days, in milliseconds.
     private static let maxTime = 315_360_000_000
 
-    /// Reads a queue's arguments. Throws RabbitMQ's errors for invalid values.
+    /// Reads the limits from a queue's arguments.
+    ///
+    /// - Throws: `PRECONDITION_FAILED`, with RabbitMQ's text, if an argument has an invalid type or value.
     init(_ arguments: FieldTable, queue: String, virtualHost: String) throws(ProtocolException) {
         let reader = ArgumentReader(arguments, queue: queue, virtualHost: virtualHost)
         func milliseconds(_ name: String) throws(ProtocolException) -> UInt64? {

@@ -7,7 +7,8 @@ protocol Ranked {
 }
 
 extension Deque where Element: Ranked {
-    /// Adds a consumer behind all that have its priority or a higher one. The deque must be in that order.
+    /// Adds a consumer after all consumers with the same or a higher priority. The deque must be sorted by descending
+    /// priority.
     @inline(__always)
     mutating func enter(_ consumer: Element) {
         guard let last, last.priority < consumer.priority else { return append(consumer) }

@@ -3,7 +3,10 @@ internal import WarrenJournal
 
 /// `tx.commit` and `tx.rollback` (AMQP 0-9-1 §1.9).
 extension Channel {
-    /// Ends the open transaction and begins the next one; the channel waits until it is done.
+    /// Commits or rolls back the open transaction and begins the next one. The channel waits until that is done.
+    ///
+    /// - Throws: `PRECONDITION_FAILED` if the channel is not transactional, or if the transaction is too large to
+    ///   commit.
     func endTransaction(isCommit: Bool) throws(ProtocolException) {
         guard let ending = transaction else {
             throw ProtocolException(.preconditionFailed, "channel is not transactional")
@@ -41,7 +44,8 @@ extension Channel {
         }
     }
 
-    /// Tells the client, unless the channel has been closed and opened again meanwhile.
+    /// Sends the client `tx.commit-ok` or `tx.rollback-ok`, unless the channel has been closed and opened again
+    /// meanwhile.
     func transactionEnded(_ end: TransactionEnd) {
         guard case .ending(let expected)? = waiting, expected === end else { return }
         waiting = nil

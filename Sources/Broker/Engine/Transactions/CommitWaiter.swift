@@ -1,5 +1,5 @@
 /// Waits for a part of a transaction to be committed on another node.
 protocol CommitWaiter: AnyObject {
-    /// The part was committed, or it is unknown whether it was (`isDone` is false).
+    /// Called when the part has ended. `isDone` is true if it was committed, and false if its outcome is unknown.
     func partEnded(isDone: Bool, in node: Node)
 }

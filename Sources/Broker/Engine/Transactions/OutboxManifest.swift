@@ -4,7 +4,7 @@ internal import WarrenJournal
 /// The list of one transaction's messages for one participant, with the target queues of each message. It takes effect
 /// together with the transaction's commit, when both are in the journal.
 ///
-/// Sizes are in octets; numbers are little-endian.
+/// Sizes are in bytes; numbers are little-endian.
 ///
 ///     message      sequence in the outbox 8 | lifetime 8 | `OutboxFlags` 4 | target queues 4 | each queue's id 8
 ///     settlement   `PreparedName` 16 | `OutboxFlags` 4 | zero 4
@@ -68,22 +68,32 @@ struct OutboxManifest {
 ///     bit 2         a dead letter
 ///     bits 8 to 15  the `QuorumSettlement`
 struct OutboxFlags {
+    private static let persistentBit: UInt32 = 1
+    private static let settlementBit: UInt32 = 2
+    private static let deadLetterBit: UInt32 = 4
+    private static let settlementShift: UInt32 = 8
+
     var isPersistent = false
     var isDeadLetter = false
     var settlement: QuorumSettlement?
 
     var rawValue: UInt32 {
-        let settles: UInt32 = settlement.map { 2 | UInt32($0.rawValue) << 8 } ?? 0
-        return settles | (isPersistent ? 1 : 0) | (isDeadLetter ? 4 : 0)
+        var bits: UInt32 = 0
+        if isPersistent { bits |= Self.persistentBit }
+        if isDeadLetter { bits |= Self.deadLetterBit }
+        if let settlement { bits |= Self.settlementBit | UInt32(settlement.rawValue) << Self.settlementShift }
+        return bits
     }
 }
 
 extension OutboxFlags {
     /// Nil for an unknown settlement.
     init?(rawValue: UInt32) {
-        self.init(isPersistent: rawValue & 1 != 0, isDeadLetter: rawValue & 4 != 0)
-        guard rawValue & 2 != 0 else { return }
-        guard let how = QuorumSettlement(rawValue: UInt8(truncatingIfNeeded: rawValue >> 8)) else { return nil }
+        self.init(isPersistent: rawValue & Self.persistentBit != 0, isDeadLetter: rawValue & Self.deadLetterBit != 0)
+        guard rawValue & Self.settlementBit != 0 else { return }
+        guard let how = QuorumSettlement(rawValue: UInt8(truncatingIfNeeded: rawValue >> Self.settlementShift)) else {
+            return nil
+        }
         settlement = how
     }
 }

@@ -16,16 +16,17 @@ final class Preparation {
     }
 
     private(set) var parts: [Part] = []
-    /// The transaction, until all queues have answered: its channel, which also refers to it, may end before.
+    /// Keeps the transaction alive until all queues have answered. Its channel also refers to it, but may close
+    /// earlier.
     private var end: TransactionEnd?
     /// Number of answers still to come.
-    private var open = 0
+    private var pendingAnswers = 0
     /// A delivery was requeued before the queue could keep it.
     private(set) var isRefused = false
 
-    var isDone: Bool { open == 0 }
+    var isDone: Bool { pendingAnswers == 0 }
 
-    /// Asks all queues at once. The transaction goes on when all have answered, or at once if there is none to ask.
+    /// Asks all queues at once. The transaction continues when all have answered, or at once if there is none to ask.
     init(_ settlements: ArraySlice<PendingSettlement>, of end: TransactionEnd, in node: Node) {
         self.end = end
         var places: [Holder: Int] = [:]
@@ -43,8 +44,8 @@ final class Preparation {
         }
         // A deleted queue has nothing to keep.
         all.removeAll { node.quorum.queue($0.holder.queue)?.isDeleted ?? true }
-        open = all.count
-        if open == 0 { self.end = nil }
+        pendingAnswers = all.count
+        if pendingAnswers == 0 { self.end = nil }
         for (holder, sequences) in all {
             let name = PreparedName(incarnation: node.incarnation, number: node.quorum.newConsumerID())
             parts.append(Part(queue: holder.queue, name: name, settlement: holder.settlement))
@@ -52,8 +53,8 @@ final class Preparation {
         }
     }
 
-    /// How a delivery leaves its quorum queue for good; nil for a requeue and for other kinds of queues. A requeue need
-    /// not be prepared: if this node fails, the queue requeues the delivery anyway.
+    /// How a delivery permanently leaves its quorum queue; nil for a requeue and for other kinds of queues. A requeue
+    /// need not be prepared: if this node fails, the queue requeues the delivery anyway.
     static func lasting(_ settlement: Settlement, of delivery: UnackedDelivery) -> QuorumSettlement? {
         guard delivery.queue.takeUnretainedValue().settings.isQuorum else { return nil }
         return switch settlement {
@@ -77,23 +78,23 @@ final class Preparation {
 
     /// A queue has answered: `isWhole` if it keeps all deliveries that it was asked for.
     func answered(isWhole: Bool, in node: Node) {
-        // If the channel has ended meanwhile, no answer counts any more.
-        guard open > 0 else { return }
-        open -= 1
+        // If the channel has ended meanwhile, later answers are ignored.
+        guard pendingAnswers > 0 else { return }
+        pendingAnswers -= 1
         if !isWhole { isRefused = true }
-        if open == 0 { goOn(in: node) }
+        if pendingAnswers == 0 { resumeCommit(in: node) }
     }
 
-    /// The channel ends. Nothing is written yet, so the commit is given up: it must not hold deliveries while a queue
+    /// The channel ends. Nothing is written yet, so the commit is abandoned: it must not hold deliveries while a queue
     /// does not answer.
     func channelEnds(in node: Node) {
-        guard open > 0 else { return }
-        open = 0
+        guard pendingAnswers > 0 else { return }
+        pendingAnswers = 0
         isRefused = true
-        goOn(in: node)
+        resumeCommit(in: node)
     }
 
-    private func goOn(in node: Node) {
+    private func resumeCommit(in node: Node) {
         if let end = end.take() { node.later(.endTransaction(end)) }
     }
 

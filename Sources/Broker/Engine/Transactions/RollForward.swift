@@ -6,9 +6,9 @@ internal import WarrenJournal
 ///
 /// A commit writes all its parts to the node's journal as a whole: its effects here, and its messages for others in
 /// their outboxes, which are durable queues that no client can name. After that the transaction is carried out
-/// everywhere, even if nodes crash. An outbox sends its transactions in the order of their numbers, again and again
-/// until the participant has stored them. The participant remembers the last one that it has applied, and ignores
-/// repeated ones.
+/// everywhere, even if nodes crash. An outbox sends its transactions in the order of their numbers, and retries until
+/// the participant has stored them. The participant remembers the last one that it has applied, and ignores repeated
+/// ones.
 final class RollForward {
     /// The receiver of a part of a transaction.
     enum Participant: Hashable, Comparable {
@@ -18,13 +18,13 @@ final class RollForward {
         case queue(UInt64)
     }
 
-    /// The use of an internal queue, which no client can name. `ReplyAddress.idBits` takes the fourth value.
+    /// The purpose of an internal queue, which no client can name. `ReplyAddress.idBits` uses the fourth value.
     private enum Purpose: UInt64 {
         case messages = 0
         case manifests, marks
     }
 
-    /// Ids above those of all queues that clients declare.
+    /// Set in the ids of internal queues, which puts them above the ids of all queues that clients declare.
     private static let idBit: UInt64 = 1 << 61
     private static let purposeShift: UInt64 = 59
     private static let quorumBit: UInt64 = 1 << 58
@@ -42,7 +42,7 @@ final class RollForward {
     /// Whether there is something to do.
     var isDue: Bool { !due.isEmpty }
 
-    /// All outboxes, in an order that is always the same.
+    /// All outboxes, in a deterministic order.
     var sorted: [TransactionOutbox] { outboxes.values.sorted { $0.participant < $1.participant } }
 
     // MARK: Boxes
@@ -56,7 +56,7 @@ final class RollForward {
         return outbox
     }
 
-    /// A quorum queue is deleted. Its outbox goes too, as soon as it is empty.
+    /// A quorum queue is deleted. Its outbox is removed too, as soon as it is empty.
     func queueDeleted(_ id: UInt64) {
         if let outbox = outboxes[.queue(id)] { note(outbox) }
     }

@@ -2,8 +2,8 @@ internal import WarrenJournal
 
 /// The publishes and settlements of a channel in transaction mode since the last commit or rollback (AMQP 0-9-1 §1.9).
 ///
-/// Publishes are routed when they come and reach their queues with the commit; acknowledgements and rejects are checked
-/// when they come and take effect with the commit.
+/// Publishes are routed when they arrive and reach their queues with the commit. Acknowledgements and rejects are
+/// checked when they arrive and take effect with the commit.
 struct Transaction {
     var publishes: [Publish] = []
     /// Memory of the client's messages and of the largest one, in bytes.
@@ -13,8 +13,8 @@ struct Transaction {
     private var copies = 0
     /// Settlements that take effect with the commit. Until then the channel's `unacked` has the deliveries as pending.
     var settlements: [PendingSettlement] = []
-    /// For transactions that another node hands over: how many publishes had come when each of them was complete, and
-    /// what its `RelayMark` said.
+    /// For transactions that another node hands over: how many publishes had arrived when each of them was complete,
+    /// and what its `RelayMark` said.
     var marks: [(publishes: Int, transaction: UInt64, isRepeated: Bool)] = []
 
     /// Adds a client's publish.

@@ -1,7 +1,7 @@
 internal import WarrenAMQP
 internal import WarrenJournal
 
-/// A transaction that is committed or rolled back, one slice a tick. Once begun, a commit is completed even if its
+/// A transaction that is committed or rolled back, one slice per tick. Once begun, a commit is completed even if its
 /// channel or its client is gone.
 ///
 /// The journal holds a commit as a whole: the changes to queues on this node, and messages for others in outboxes. Once
@@ -15,12 +15,12 @@ final class TransactionEnd: CommitWaiter {
         let isAwaited: Bool
         var manifest = OutboxManifest()
         /// Bytes of its dead letters.
-        var deadBytes = 0
+        var deadLetterBytes = 0
         /// Its number in the outbox, once it is journaled.
         var number: UInt64 = 0
     }
 
-    /// In the order in which a commit goes through them. A rollback waits for nothing.
+    /// The phases, in the order in which a commit goes through them. A rollback waits for nothing.
     private enum Phase {
         /// Nothing has been asked or written yet.
         case new
@@ -28,15 +28,15 @@ final class TransactionEnd: CommitWaiter {
         case preparing
         /// Waits until the commit may begin: for the commit before it from the same node, or for the disk.
         case prepared
-        /// Puts messages into queues and settles deliveries, a slice a tick.
+        /// Puts messages into queues and settles deliveries, one slice per tick.
         case applying
         /// Everything is in the journal, and waits for the disk.
         case written
-        /// The transaction is committed. Returns unroutable messages, and forwards settlements, a slice a tick.
+        /// The transaction is committed. Returns unroutable messages, and forwards settlements, one slice per tick.
         case durable
         /// Waits for the parts of other nodes, quorum queues and mirrors.
         case awaitingParts
-        /// The answer has been given, or the commit has been given up.
+        /// The answer has been given, or the commit has been abandoned.
         case over
     }
 
@@ -54,7 +54,7 @@ final class TransactionEnd: CommitWaiter {
     /// The node that handed over these transactions; nil for a client's.
     private let origin: UInt32?
 
-    private let ended: ((_ isWhole: Bool) -> Void)?
+    private let ended: ((_ isComplete: Bool) -> Void)?
     private var phase = Phase.new
 
     // What is still to be done.
@@ -62,7 +62,7 @@ final class TransactionEnd: CommitWaiter {
     private var settlements: ArraySlice<PendingSettlement>
     /// See `Transaction.marks`.
     private let marks: [(publishes: Int, transaction: UInt64, isRepeated: Bool)]
-    /// Whether a transaction that is still to be applied is repeated: consumers may have got its messages.
+    /// Whether a transaction that is still to be applied is repeated: consumers may have received its messages.
     private var isRepeated = false
     /// Unroutable messages to return to the client when the rest is durable.
     private var returns: ArraySlice<Publish> = []
@@ -72,7 +72,7 @@ final class TransactionEnd: CommitWaiter {
     /// The queues of those settlements, to commit at the end.
     private var forwardedTo: [Queue] = []
 
-    // What the commit holds until it is durable, or over.
+    // What the commit holds until it is durable or has ended.
     /// Its number in the journal; nil if it takes one tick, or nothing has been written.
     private var number: UInt64?
     private var preparation: Preparation?
@@ -102,7 +102,7 @@ final class TransactionEnd: CommitWaiter {
 
     /// A commit of the node itself. `ended` is called once every part is durable, or may be lost.
     convenience init(
-        committing transaction: Transaction, ended: @escaping (_ isWhole: Bool) -> Void
+        committing transaction: Transaction, ended: @escaping (_ isComplete: Bool) -> Void
     ) {
         self.init(transaction, true, nil, nil, ended: ended)
     }
@@ -133,7 +133,8 @@ final class TransactionEnd: CommitWaiter {
 
     // MARK: Events
 
-    /// It is the task's turn: does one slice. Returns whether the task is finished, or waits for another event.
+    /// Does one slice of the work. Returns true if the task is finished or waits for another event, and false if it
+    /// must be scheduled again.
     func proceed(in node: Node) -> Bool {
         switch phase {
         case .new:
@@ -155,7 +156,7 @@ final class TransactionEnd: CommitWaiter {
         }
     }
 
-    /// The disk has everything of this node's part.
+    /// Called when all of this node's part is on disk.
     func durable(in node: Node) {
         phase = .durable
         inbox?.leave(in: node)
@@ -199,7 +200,7 @@ final class TransactionEnd: CommitWaiter {
         if let origin, isCommit, inbox == nil {
             let inbox = node.rollForward.inbox(of: origin, in: node)
             guard inbox.enter(self) else { return true }
-            passOver(upTo: inbox.mark, in: node)
+            skipApplied(upTo: inbox.mark, in: node)
             isRepeated = marks.contains { $0.isRepeated && $0.transaction > inbox.mark }
             self.inbox = inbox
         }
@@ -241,9 +242,9 @@ final class TransactionEnd: CommitWaiter {
     }
 
     /// Drops the publishes of transactions that were applied before. Only dead letters for queues that other nodes lead
-    /// by now go on: those leaders may lack them, and no client would learn of the loss. Such a queue may get a dead
-    /// letter twice.
-    private func passOver(upTo mark: UInt64, in node: Node) {
+    /// by now are passed on, because those leaders may lack them and no client would learn of the loss. Such a queue
+    /// may get a dead letter twice.
+    private func skipApplied(upTo mark: UInt64, in node: Node) {
         guard let last = marks.last(where: { $0.transaction <= mark }) else { return }
         #if PLANTED_FAULTS
             if node.plantedFault == .forgetTransactions { return }
@@ -280,7 +281,7 @@ final class TransactionEnd: CommitWaiter {
         guard isJournaled(in: node) else {
             guard apply(in: node) == .whole else { return false }
             awaitMirrors()
-            writeRest(in: node)
+            writeFinalRecords(in: node)
             durable(in: node)
             return true
         }
@@ -289,7 +290,7 @@ final class TransactionEnd: CommitWaiter {
         node.committing = self
         let progress = node.store.inSlice(ofCommit: number) {
             let progress = apply(in: node)
-            if progress == .whole { writeRest(in: node) }
+            if progress == .whole { writeFinalRecords(in: node) }
             return progress
         }
         node.committing = nil
@@ -309,7 +310,8 @@ final class TransactionEnd: CommitWaiter {
 
     /// Carries out or drops the next publishes, then the next settlements.
     private func apply(in node: Node) -> Progress {
-        // Nil if the channel is closed. It has then given back its deliveries, except those that a commit settles.
+        // Nil if the channel is closed. In that case it has requeued its deliveries, except those that a commit
+        // settles.
         let channel = openChannel(in: node)
         var budget = node.slice(Limits.sliceEntries)
         while budget > 0, var publish = publishes.popFirst() {
@@ -341,8 +343,8 @@ final class TransactionEnd: CommitWaiter {
 
     /// Carries out a publish.
     ///
-    /// A queue may have a new leader by now, and the message goes on to that node. It cannot go in circles, because this
-    /// node's metadata is at least as new as the sending node's.
+    /// A queue may have a new leader by now, in which case the message is passed on to that node. It cannot be passed
+    /// in a cycle, because this node's metadata is at least as new as the sending node's.
     private func carryOut(_ publish: Publish, from channel: Channel?, in node: Node) {
         // The node that handed over the message has counted it.
         if publish.route.isRelayed { node.statistics.exclude(MessageCounters(publish: 1)) }
@@ -378,8 +380,9 @@ final class TransactionEnd: CommitWaiter {
         // Only the current leader dead-letters a message, and after a change of leaders the journal here may lack it.
         guard !entry.isRelayed, !queue.isStale(entry) else { return nil }
         guard entry.isCold else {
-            let isWhole = node.store.bodies.hasChunks(of: entry.record) { [self] in $0.later(.endTransaction(self)) }
-            return isWhole ? nil : .reading
+            let hasAllChunks = node.store.bodies.hasChunks(of: entry.record) { [self] in $0.later(.endTransaction(self))
+            }
+            return hasAllChunks ? nil : .reading
         }
         let place = settlements.startIndex
         classic.fetch([entry]) { [self] fetch in
@@ -394,7 +397,7 @@ final class TransactionEnd: CommitWaiter {
         return .reading
     }
 
-    /// The present entry of a delivery that waits for the commit. While the channel is open, the channel has it.
+    /// The current entry of a delivery that waits for the commit. While the channel is open, the channel has it.
     private func entry(of delivery: UnackedDelivery, in node: Node) -> QueueEntry {
         openChannel(in: node).flatMap { $0.unacked.entry(delivery.tag) } ?? delivery.entry
     }
@@ -420,22 +423,22 @@ final class TransactionEnd: CommitWaiter {
     func post(_ message: OutboxMessage, to outbox: TransactionOutbox, isDeadLetter: Bool = false) {
         let place = post(to: outbox, isAwaited: !isDeadLetter)
         posts[place].manifest.add(message)
-        if isDeadLetter { posts[place].deadBytes += outbox.byteCount(of: message) }
+        if isDeadLetter { posts[place].deadLetterBytes += outbox.byteCount(of: message) }
     }
 
     /// The index of a participant's part, which is added if there is none. Dead letters have parts of their own, and
     /// several if they are large: the commit's own messages have a limit, but dead letters are not counted in it.
     private func post(to outbox: TransactionOutbox, isAwaited: Bool = true) -> Int {
         let known = posts.lastIndex {
-            $0.outbox === outbox && $0.isAwaited == isAwaited && $0.deadBytes < Limits.rolledForwardBytes
+            $0.outbox === outbox && $0.isAwaited == isAwaited && $0.deadLetterBytes < Limits.rolledForwardBytes
         }
         if let known { return known }
         posts.append(Post(outbox: outbox, isAwaited: isAwaited))
         return posts.count - 1
     }
 
-    /// Ends the commit's records: the parts for other participants, and which transactions are applied here.
-    private func writeRest(in node: Node) {
+    /// Writes the commit's last records: the parts for other participants, and which transactions are applied here.
+    private func writeFinalRecords(in node: Node) {
         guard isCommit else { return }
         for part in preparation?.parts ?? [] {
             guard let queue = node.quorum.queue(part.queue), !queue.isDeleted else { continue }
@@ -443,8 +446,8 @@ final class TransactionEnd: CommitWaiter {
             posts[post(to: outbox)].manifest.settle(part.name, part.settlement)
         }
         for place in posts.indices {
-            // Do not wait for messages that another node handed over and that go on from here: its next transactions
-            // would wait too. That node is told that the commit is not complete.
+            // Do not wait for messages that another node handed over and that are passed on from here, because its next
+            // transactions would have to wait too. That node is told that the commit is not complete.
             let post = posts[place]
             let isAwaited = post.isAwaited && origin == nil
             posts[place].number = post.outbox.post(post.manifest, of: self, isAwaited: isAwaited)
@@ -469,8 +472,8 @@ final class TransactionEnd: CommitWaiter {
 
     // MARK: After the disk
 
-    /// Does a slice of the returns and of the forwarded settlements, and commits those at the end. Returns whether all is
-    /// done, or waits for a long body.
+    /// Does a slice of the returns and of the forwarded settlements, and commits those at the end. Returns true if
+    /// everything is done, or if it must wait until a large body has been sent.
     private func forwardSlice(in node: Node) -> Bool {
         let channel = openChannel(in: node)
         for _ in 0..<min(returns.count, node.slice(Limits.sliceEntries)) {
@@ -510,15 +513,15 @@ final class TransactionEnd: CommitWaiter {
         channel.apply(settlement, to: held)
     }
 
-    /// Commits what was settled through the relays that were kept, and lets them end.
+    /// Commits what was settled through the relays that were kept, and closes their channels.
     private func releaseRelays() {
         for (relay, inner) in kept { relay.letGo(inner) }
         kept = []
     }
 
-    /// Answers the client when every part is done. The client gets an error if a part is lost or may be: an
-    /// acknowledgement came after its delivery was requeued, because a node or the link to it failed, or it is not
-    /// known who has a message of a mirrored queue.
+    /// Answers the client when every part is done. The client gets an error if a part is or may be lost. That happens
+    /// if an acknowledgement arrived after its delivery was requeued because a node or a link failed, or if it is
+    /// unknown which nodes have a message of a mirrored queue.
     private func answerIfDone(in node: Node) {
         guard phase == .awaitingParts, awaited == 0 else { return }
         phase = .over

@@ -16,7 +16,7 @@ final class TransactionInbox {
     /// The last transaction that has been applied.
     var mark: UInt64 { marks.lastSequence }
 
-    /// Lets a commit begin. Returns false while another is under way: the commit goes on after it.
+    /// Lets a commit begin. Returns false while another is under way: this commit is resumed afterwards.
     func enter(_ end: TransactionEnd) -> Bool {
         guard applying == nil else {
             waiting.append(end)
@@ -26,7 +26,7 @@ final class TransactionInbox {
         return true
     }
 
-    /// Writes down, with the commit, that transactions up to this one have been applied.
+    /// Records, as part of the commit, that transactions up to this one have been applied.
     func write(_ transaction: UInt64, in node: Node) {
         guard transaction > mark else { return }
         node.keep([], in: marks, as: transaction)

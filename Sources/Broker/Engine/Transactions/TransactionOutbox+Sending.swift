@@ -5,9 +5,9 @@ internal import WarrenJournal
 extension TransactionOutbox {
     // MARK: To a node
 
-    /// Sends the steps that the relay has room for. At the home they form one transaction of this node's.
+    /// Sends the steps that the relay has room for. At the home they form a single transaction.
     func send(to home: UInt32, from first: Int) {
-        guard let (relay, channel) = way(to: home) else {
+        guard let (relay, channel) = connect(to: home) else {
             if areTargetsDeleted { return isTaken() }
             stopWaiting(for: home)
             return node.rollForward.retryLater(in: node)
@@ -16,7 +16,7 @@ extension TransactionOutbox {
         defer { if case .sending = phase { phase = .sending(next: next) } }
         let end = min(steps.count, first + node.slice(Limits.sliceEntries))
         while next < end {
-            // `hasRoom` goes on with the rest.
+            // `hasRoom` resumes sending.
             guard !relay.isBackedUp else { return }
             switch steps[next] {
             case .message(let message, _): guard send(message, on: channel, of: relay) else { return }
@@ -36,7 +36,7 @@ extension TransactionOutbox {
         #endif
     }
 
-    /// False where the message must be read back first.
+    /// Sends one message. Returns false if it must be read back from the journal first.
     private func send(_ message: OutboxMessage, on channel: RelayChannel, of relay: Relay) -> Bool {
         // The message was transient and is gone after a restart.
         guard let entry = messages.entry(message.sequence) else { return true }
@@ -57,7 +57,7 @@ extension TransactionOutbox {
     }
 
     /// The relay and the channel to the home; nil while it cannot be reached.
-    private func way(to home: UInt32) -> (Relay, RelayChannel)? {
+    private func connect(to home: UInt32) -> (Relay, RelayChannel)? {
         if let relay, let channel, !relay.isOver, !channel.isClosing { return (relay, channel) }
         guard let relay = node.cluster?.relays.open(for: self, to: home) else { return nil }
         let channel = relay.openForControl()
@@ -69,7 +69,7 @@ extension TransactionOutbox {
         return (relay, channel)
     }
 
-    /// Whether all target queues have been deleted: nothing need be sent.
+    /// Whether all target queues have been deleted: nothing needs to be sent.
     private var areTargetsDeleted: Bool {
         steps.allSatisfy { step in
             guard case .message(let message, _) = step else { return true }
@@ -116,7 +116,7 @@ extension TransactionOutbox {
 
     /// Whether all messages to be sent are in memory; starts to read back missing ones.
     private func isInMemory() -> Bool {
-        var isWhole = true
+        var hasAllChunks = true
         for case .message(let message, _) in steps {
             guard let entry = messages.entry(message.sequence) else { continue }
             guard !entry.isCold else {
@@ -131,9 +131,9 @@ extension TransactionOutbox {
                 let memory = node.store.bodies.chunkMemory(index, of: entry.record, shape) { [self] in
                     $0.rollForward.note(self)
                 }
-                if memory == nil { isWhole = false }
+                if memory == nil { hasAllChunks = false }
             }
         }
-        return isWhole
+        return hasAllChunks
     }
 }

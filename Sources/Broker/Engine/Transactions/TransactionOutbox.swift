@@ -38,13 +38,13 @@ final class TransactionOutbox: CommitWaiter {
     private var done: UInt64 = 0
     /// The last transaction from before the node's restart.
     private var lastRestored: UInt64 = 0
-    /// The last transaction that a home may have had before; see `RelayMark.isRepeated`.
+    /// The last transaction that a home may have received before; see `RelayMark.isRepeated`.
     var repeatsUpTo: UInt64 = 0
     /// Transactions from before the restart for which the quorum queue keeps deliveries, and asks what became of them.
     private var inDoubt: [PreparedName] = []
     /// Transactions that the participant has not stored, and whether their commits wait for that.
     private var waiting: [(transaction: UInt64, end: TransactionEnd, isAwaited: Bool)] = []
-    /// Dead letters of this tick, which make a transaction of their own.
+    /// Dead letters of this tick, which form a transaction of their own.
     private var deadLetters = OutboxManifest()
     /// The version of the topology with which `waiting` was checked for new leaders; 0 if it must be checked.
     private var checkedVersion: UInt64 = 0
@@ -71,8 +71,9 @@ final class TransactionOutbox: CommitWaiter {
 
     /// Whether everything has been handed over. The last manifest may still be there.
     var isEmpty: Bool {
-        (manifests.ready.isEmpty || manifests.ready[manifests.ready.count - 1].sequence <= done)
-            && messages.readyCount == 0
+        let manifestCount = manifests.ready.count
+        let areManifestsDone = manifestCount == 0 || manifests.ready[manifestCount - 1].sequence <= done
+        return areManifestsDone && messages.readyCount == 0
     }
 
     // MARK: In
@@ -117,7 +118,8 @@ final class TransactionOutbox: CommitWaiter {
     /// The two queues have been restored from the journal.
     func restored() {
         durable = manifests.lastSequence
-        (lastRestored, repeatsUpTo) = (durable, durable)
+        lastRestored = durable
+        repeatsUpTo = durable
         // Transient messages are lost, but manifests still name them: their sequences must not be used again.
         messages.lastSequence = max(messages.lastSequence, manifests.lastSequence)
         node.rollForward.note(self)
@@ -125,7 +127,7 @@ final class TransactionOutbox: CommitWaiter {
 
     // MARK: Out
 
-    /// Does a slice of what can be done.
+    /// Does one slice of the pending work.
     func proceed() {
         guard !isFetching, node.isServing, node.store.failure == nil, !node.isShuttingDown else { return }
         if steps.isEmpty, !gather() { return endIfUnused() }
@@ -148,7 +150,7 @@ final class TransactionOutbox: CommitWaiter {
         node.rollForward.remove(self)
     }
 
-    /// Takes the next transactions; false where there are none yet.
+    /// Collects the steps of the next durable transactions. Returns false if there are none yet.
     private func gather() -> Bool {
         phase = .sending(next: 0)
         var bytes = 0
@@ -159,7 +161,7 @@ final class TransactionOutbox: CommitWaiter {
             let manifest = manifests.ready[place]
             guard manifest.sequence <= durable else { break }
             guard !manifest.isCold else {
-                // Send first what is in memory.
+                // Send the transactions that are in memory first.
                 if steps.isEmpty { readBack(manifests, from: place) }
                 break
             }
@@ -184,7 +186,7 @@ final class TransactionOutbox: CommitWaiter {
     /// Forgets the steps, which must be gathered again.
     func gatherAgain() { steps = [] }
 
-    /// The entries of a manifest that is in memory; nil if they make no sense.
+    /// The entries of a manifest that is in memory; nil if they are malformed.
     private func items(of manifest: QueueEntry) -> [OutboxManifest.Item]? {
         let found = node.store.withJournaledBytes(of: manifest.record) { bytes -> [OutboxManifest.Item]? in
             MessageRecord.shape(journaled: bytes).flatMap {
@@ -204,20 +206,20 @@ final class TransactionOutbox: CommitWaiter {
         return idBytes + headBytes + Int(entry.bodyBytes)
     }
 
-    /// Reads back a run of messages that are only in the journal; sending goes on afterwards.
+    /// Reads back a run of messages that are only in the journal; sending resumes afterwards.
     func readBack(_ queue: ClassicQueue, from place: Int) {
-        var asked: [QueueEntry] = []
+        var coldEntries: [QueueEntry] = []
         var bytes = 0
         for place in place..<min(queue.ready.count, place + Limits.fetchedMost) {
             guard bytes < Limits.fetchedBytes else { break }
             guard queue.ready[place].isCold else { continue }
-            asked.append(queue.ready[place])
+            coldEntries.append(queue.ready[place])
             bytes += Int(queue.ready[place].bodyBytes)
         }
         isFetching = true
-        queue.fetch(asked) { [self] fetch in
+        queue.fetch(coldEntries) { [self] fetch in
             isFetching = false
-            for (index, known) in asked.enumerated() { queue.warm(known, from: fetch, index) }
+            for (index, known) in coldEntries.enumerated() { queue.warm(known, from: fetch, index) }
             node.rollForward.note(self)
         }
     }
@@ -227,12 +229,12 @@ final class TransactionOutbox: CommitWaiter {
     /// A quorum queue keeps deliveries for a transaction from before the restart, and asks what became of it.
     func ask(about name: PreparedName) {
         if !inDoubt.contains(name) { inDoubt.append(name) }
-        abortTheRest()
+        abortUncommitted()
     }
 
     /// Once all transactions committed before the restart have been sent, the others in doubt were never committed:
     /// aborts them.
-    private func abortTheRest() {
+    private func abortUncommitted() {
         guard !inDoubt.isEmpty, case .queue(let id) = participant else { return }
         let next = manifests.ready.firstPlace(from: done + 1) { $0.sequence }
         guard next == manifests.ready.count || manifests.ready[next].sequence > lastRestored else { return }
@@ -255,8 +257,8 @@ final class TransactionOutbox: CommitWaiter {
     }
 
     /// The steps were sent twice. If the home applied them the first time, it ignored them now, and did not wait for
-    /// the mirrors of its queues again. If it has lost the lead of such a queue since, the message may be lost: the
-    /// commit must not be reported as complete.
+    /// the mirrors of its queues again. If it has stopped leading such a queue since then, the message may be lost, so
+    /// the commit must not be reported as complete.
     private func noteUncertain() {
         for case .message(let message, let transaction) in steps
         where message.targets.contains(where: { node.queue(id: $0)?.mirroring != nil }) {
@@ -265,8 +267,8 @@ final class TransactionOutbox: CommitWaiter {
     }
 
     /// The home is down. If another node leads one of its mirrored queues by now, clients must not wait for the home,
-    /// which may be gone for good: they are told that their commits may be incomplete. The home passes the messages on
-    /// when it is back.
+    /// which may be gone permanently. They are told that their commits may be incomplete. The home passes the messages
+    /// on when it is back.
     func stopWaiting(for home: UInt32) {
         guard checkedVersion != node.topology.version else { return }
         checkedVersion = node.topology.version
@@ -302,7 +304,7 @@ final class TransactionOutbox: CommitWaiter {
         isUncertain = false
         done = last
         phase = .settling(next: 0)
-        abortTheRest()
+        abortUncommitted()
         node.rollForward.note(self)
         let count = waiting.firstIndex { $0.transaction > last } ?? waiting.count
         let ends = waiting.prefix(count)

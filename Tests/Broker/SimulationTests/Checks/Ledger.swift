@@ -183,7 +183,8 @@ final class Ledger {
             let isOver = !earlier.isWaiting || earlier.goneAt != nil || earlier.isPerhapsGone
             // Messages of uncommitted transactions may lie between committed ones.
             let transaction = earlier.message.transaction
-            if isOver || (transaction != nil && transaction?.state != .committed) { continue }
+            let isUncommitted = transaction != nil && transaction?.state != .committed
+            if isOver || isUncommitted { continue }
             if !isExcused(earlier, time) { return "\(earlier.name) is skipped: \(placement.name) came before it" }
         }
         return nil
@@ -249,8 +250,8 @@ final class Ledger {
 
     /// Whether something in a queue may expire.
     func mayExpire(in place: QueuePlace) -> Bool {
-        Topology.lifetime(in: place) != nil
-            || messages.contains { $0.route.expiration != nil && $0.possibleQueues.contains(place) }
+        if Topology.lifetime(in: place) != nil { return true }
+        return messages.contains { $0.route.expiration != nil && $0.possibleQueues.contains(place) }
     }
 
     /// The first message that is missing after all queues of a virtual host were drained.
@@ -261,12 +262,20 @@ final class Ledger {
             for placement in message.placements where placement.goneAt == nil && !placement.isPerhapsGone {
                 guard message.certainQueues.contains(placement.place) || placement.first > 0 else { continue }
                 // If one message of a commit has survived, all of them must have.
-                if (placement.isPerhapsLost && !isApplied) || isExcused(placement, time) { continue }
+                let mayBeLost = placement.isPerhapsLost && !isApplied
+                if mayBeLost || isExcused(placement, time) { continue }
                 if takenUnseen[placement.place, default: 0] > 0 {
                     takenUnseen[placement.place, default: 0] -= 1
                     continue
                 }
-                let known = message.isPromised ? "confirmed" : isApplied ? "half of its transaction is there" : "taken"
+                let known =
+                    if message.isPromised {
+                        "confirmed"
+                    } else if isApplied {
+                        "half of its transaction is there"
+                    } else {
+                        "taken"
+                    }
                 return "\(placement.name) (\(known)) is lost"
             }
         }

@@ -93,10 +93,13 @@ enum Topology {
     }
 
     static func possibleQueues(_ host: String, _ exchange: String, _ key: String) -> [QueuePlace] {
-        let mayReachVolatile =
-            exchange.isEmpty
-            ? volatile.filter { $0 == key }
-            : volatileBindings.contains { $0.0 == exchange && takes(exchange, $0.1, key) } ? volatile : []
+        let mayReachVolatile: [String]
+        if exchange.isEmpty {
+            mayReachVolatile = volatile.filter { $0 == key }
+        } else {
+            let mayBeBound = volatileBindings.contains { $0.0 == exchange && takes(exchange, $0.1, key) }
+            mayReachVolatile = mayBeBound ? volatile : []
+        }
         return certainQueues(host, exchange, key) + mayReachVolatile.map { QueuePlace(host: host, name: $0) }
     }
 

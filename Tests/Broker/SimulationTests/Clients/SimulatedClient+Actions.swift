@@ -9,7 +9,8 @@ extension SimulatedClient {
             return
         }
         let free = live.filter { $0.unsent.isEmpty }
-        if free.isEmpty || (live.count < 4 && simulation.random.chance(10)) {
+        func wantsAnotherChannel() -> Bool { live.count < 4 && simulation.random.chance(10) }
+        if free.isEmpty || wantsAnotherChannel() {
             openChannel()
             return
         }

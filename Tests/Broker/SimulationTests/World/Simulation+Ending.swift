@@ -97,7 +97,8 @@ extension Simulation {
             try runUntilQuiet()
             let drained = statistics.deliveries - before
             let mayExpire = ledger.mayExpire(in: client.place(queue))
-            guard drained == announced || mayExpire && drained < announced else {
+            let isCountPossible = mayExpire ? drained <= announced : drained == announced
+            guard isCountPossible else {
                 throw ended("\(queue) announced \(announced) messages and gave \(drained)")
             }
             if queue == Topology.dropping, announced > Topology.lengthMax {

@@ -141,7 +141,8 @@ final class Simulation {
         }
         for host in Topology.hosts { try drain(host) }
         try checkNothingIsLeft()
-        (statistics.expired, statistics.dropped) = (ledger.expired, ledger.dropped)
+        statistics.expired = ledger.expired
+        statistics.dropped = ledger.dropped
     }
 
     func addClient(in host: String, isScripted: Bool) -> SimulatedClient {

@@ -4,7 +4,7 @@ internal import WarrenJournal
 struct ReadAhead {
     /// Messages up to this sequence have been checked for reading back.
     var checkedUpTo: UInt64 = 0
-    /// Most messages to read back in the next run.
+    /// The maximum number of messages to read back in the next run.
     var runLength = Limits.fetchedFirst
     /// Messages to take from `sorted` before the next check.
     var untilCheck = 0
@@ -17,20 +17,21 @@ struct EvictionProgress {
     var spilledUpTo: UInt64 = 0
     /// Messages up to this sequence have been checked for eviction.
     var evictedUpTo: UInt64 = 0
-    /// `lastSequence` when everything that can be evicted was; nothing to do until it changes.
+    /// The value of `lastSequence` when eviction last ran to completion. There is nothing to do until it changes.
     var doneAt: UInt64?
-    /// Bytes of messages that came back to the queue, or came late to a mirror, when later ones had already been checked.
-    /// If they are many, `spilledUpTo` and `evictedUpTo` go back to the head.
+    /// Bytes of messages that came back to the queue, or came late to a mirror, when later ones had already been
+    /// checked. Once these add up, `spilledUpTo` and `evictedUpTo` are reset to the head.
     var lateBytes = 0
-    /// Messages in `ready` up to this sequence need not be checked again then: the late ones are all in `sorted`.
+    /// Messages in `ready` up to this sequence need not be checked again after such a reset, because all late messages
+    /// are in `sorted`.
     var readyEvictedUpTo: UInt64 = 0
 }
 
 /// A backlog that does not fit into memory: the middle of the queue is only in the journal.
 ///
-/// Messages near the head stay in memory. Those behind are evicted once they are on disk: they leave memory, the oldest
-/// first. They are read back in runs ahead of the consumers, each run twice as long as the one before while consumers
-/// keep taking. While a queue reads back its head, the other queues go on.
+/// Messages near the head stay in memory. Later ones are evicted from memory, oldest first, once they are on disk. They
+/// are read back in runs ahead of the consumers, each run twice as long as the one before while consumers keep taking.
+/// While a queue reads back its head, the other queues keep working.
 extension ClassicQueue {
     // MARK: Reading back
 
@@ -64,8 +65,8 @@ extension ClassicQueue {
             }
             return true
         }
-        let wasWhole = sorted.visit(limit: reading.runLength, add)
-        if wasWhole {
+        let visitedAllSorted = sorted.visit(limit: reading.runLength, add)
+        if visitedAllSorted {
             var place = ready.firstPlace(from: sequence) { $0.sequence }
             let end = min(ready.count, place + 2 * reading.runLength)
             while place < end, add(ready[place]) { place += 1 }
@@ -83,7 +84,8 @@ extension ClassicQueue {
         }
     }
 
-    /// Reads the records of cold messages from the journal. `completed` is called also if the queue is deleted meanwhile.
+    /// Reads the records of cold messages from the journal. `completed` is called even if the queue is deleted
+    /// meanwhile.
     func fetch(_ entries: [QueueEntry], completed: @escaping (JournalFetch) -> Void) {
         let pieces = entries.map {
             JournalFetch.Piece(at: $0.location, expectedBytes: Int($0.bodyBytes) + Limits.fetchedOverhead)
@@ -93,12 +95,12 @@ extension ClassicQueue {
     }
 
     /// Replaces a cold entry by the message that was read back, if it is still in the queue and still cold.
-    func warm(_ asked: QueueEntry, from fetch: JournalFetch, _ index: Int) {
+    func warm(_ requested: QueueEntry, from fetch: JournalFetch, _ index: Int) {
         guard !queue.isDeleted,
             update(
-                asked.sequence,
+                requested.sequence,
                 { [self] entry in
-                    guard entry.isCold, entry.location == asked.location else { return nil }
+                    guard entry.isCold, entry.location == requested.location else { return nil }
                     return warmed(entry, from: fetch, index)
                 })
         else { return }
@@ -148,8 +150,8 @@ extension ClassicQueue {
 
     // MARK: Eviction
 
-    /// Frees the memory of messages that are on disk, except for `keptBytes` at the head. Looks at `budget` messages at
-    /// most. Returns whether there may be more.
+    /// Frees the memory of messages that are on disk, except for `keptBytes` at the head. Examines at most `budget`
+    /// messages. Returns whether there may be more to evict.
     func evict(keeping keptBytes: Int, budget: inout Int) -> Bool {
         guard !queue.isDeleted, readyCount > 0 else { return false }
         // Each level has a head, which may be the queue's head soon.
@@ -176,11 +178,12 @@ extension ClassicQueue {
             while place < ready.count, keeps(ready[place]) { place += 1 }
         }
         spill(level, behind: kept, &budget)
-        // Everything that can be evicted is. There is nothing to do until a message arrives.
+        // Once everything possible has been evicted, there is nothing to do until a message arrives.
         if evict(level, behind: kept, &budget) { eviction[level].doneAt = lastSequence }
         guard budget > 0 else { return true }
         if hasLate {
-            // Start again at the head. Going back as soon as they arrive would keep eviction from the newest messages.
+            // Start again at the head. If eviction restarted for every late message, it would never reach the newest
+            // ones.
             let progress = eviction[level]
             eviction[level] = EvictionProgress(readyEvictedUpTo: max(progress.readyEvictedUpTo, progress.evictedUpTo))
         }
@@ -223,15 +226,15 @@ extension ClassicQueue {
         }
     }
 
-    /// Replaces the ready messages of a level behind a sequence, in their order, by what `change` returns, until that is nil. Returns
-    /// whether it never was.
+    /// Replaces the ready messages of a level that follow `sequence` with the results of `change`, in order. Stops when
+    /// `change` returns nil. Returns whether it reached the end.
     private func replace(in level: Int, after sequence: UInt64, _ change: (QueueEntry) -> QueueEntry?) -> Bool {
         var isInLevel = true
-        let isWhole = sorted.replace(after: sequence) { entry in
+        let replacedAllSorted = sorted.replace(after: sequence) { entry in
             isInLevel = self.level(of: entry) == level
             return isInLevel ? change(entry) : nil
         }
-        guard isWhole else { return !isInLevel }
+        guard replacedAllSorted else { return !isInLevel }
         var place = ready.firstPlace(from: max(sequence, eviction[level].readyEvictedUpTo) + 1) { $0.sequence }
         while place < ready.count {
             guard let changed = change(ready[place]) else { return false }

@@ -9,31 +9,32 @@ struct DeadLetterWait {
     var isFetching = false
     /// Whether `resumeDeadLettering` will be called once a chunk has been read.
     var isReadingChunks = false
-    /// Whether a request has waited in vain; see `catchUp`. Later ones do not wait, until the queue has caught up.
+    /// Whether a request has timed out waiting for dead letters; see `catchUp`. Later requests do not wait until the
+    /// queue has caught up.
     var isBehind = false
     /// What a deletion of the queue waits for: the dead letters up to an arrival, but only until a deadline.
     var deletion: (arrival: UInt64, deadline: Instant)?
 }
 
-/// Dead-lettering from this queue. It can have to wait: the message must be in memory, and the node must have time and
-/// room for it.
+/// Dead-lettering from this queue. This may have to wait: the message must be in memory, and the node must have time
+/// and room for it.
 extension ClassicQueue {
     /// Whether everything that a dead letter needs is in memory. Starts reading back missing chunks.
     func isWhole(_ entry: QueueEntry) -> Bool {
         guard !entry.isCold else { return false }
         guard entry.isChunked || Int(entry.bodyBytes) > Limits.chunkBytes else { return true }
-        // The chunks too: a target queue may refuse the dead letter, which is then dead-lettered again from memory.
-        // One waiter is enough: it resumes everything that waits here.
+        // The chunks must be in memory too: a target queue may refuse the dead letter, which is then dead-lettered
+        // again from memory. One callback is enough, because it resumes everything that waits in this queue.
         let wasReading = deadLettering.isReadingChunks
         deadLettering.isReadingChunks = true
         let queue: Queue = queue
-        let goOn: (Node) -> Void = { [self] _ in
+        let onChunkRead: (Node) -> Void = { [self] _ in
             deadLettering.isReadingChunks = false
             withExtendedLifetime(queue) { resumeDeadLettering() }
         }
-        let isThere = node.store.bodies.hasChunks(of: entry.record, ready: wasReading ? nil : goOn)
-        if isThere { deadLettering.isReadingChunks = wasReading }
-        return isThere
+        let hasAllChunks = node.store.bodies.hasChunks(of: entry.record, ready: wasReading ? nil : onChunkRead)
+        if hasAllChunks { deadLettering.isReadingChunks = wasReading }
+        return hasAllChunks
     }
 
     /// Whether the first message can be dropped or dead-lettered now. If not, the queue retries later.
@@ -65,14 +66,15 @@ extension ClassicQueue {
         queue.retryPostponed()
     }
 
-    /// Whether the queue must not be deleted yet: messages wait to be dead-lettered, and would end with
-    /// it. The request is then carried out again. It does not wait for messages that expire or become surplus later: a
-    /// busy queue always has some. Nor does it wait for ever, because clients may go on rejecting, the target may be
-    /// stuck, and messages may go in circles.
+    /// Returns whether the deletion of the queue must wait for messages that are still to be dead-lettered, which would
+    /// otherwise be lost. If so, the request is postponed and retried.
+    ///
+    /// The deletion does not wait for messages that expire or exceed the length limit later, because a busy queue
+    /// always has some. It also has a deadline, because clients may keep rejecting messages, the target may be stuck,
+    /// or messages may be dead-lettered in a cycle.
     func mustWait(toCarryOut request: Request, from origin: Origin) -> Bool {
-        let wait =
-            deadLettering.deletion
-            ?? (arrival: lastDead, deadline: node.now.advanced(milliseconds: Limits.deletionMilliseconds))
+        let deadline = node.now.advanced(milliseconds: Limits.deletionMilliseconds)
+        let wait = deadLettering.deletion ?? (arrival: lastArrivalToDeadLetter, deadline: deadline)
         guard isDeadLettering(through: wait.arrival), node.now < wait.deadline, node.store.failure == nil else {
             deadLettering.deletion = nil
             return false
@@ -107,29 +109,29 @@ extension ClassicQueue {
             guard !entry.isCold else { return fetchRejected() }
             guard isWhole(entry) else { return }
             _ = rejected.popFirst()
-            node.deadLetter(
-                entry, of: queue, deadLettering.expired.remove(entry.sequence) == nil ? .rejected : .expired)
+            let hasExpired = deadLettering.expired.remove(entry.sequence) != nil
+            node.deadLetter(entry, of: queue, hasExpired ? .expired : .rejected)
         }
     }
 
     /// Reads back the next cold rejected messages, one run at a time.
     private func fetchRejected() {
         guard !deadLettering.isFetching else { return }
-        var asked: [QueueEntry] = []
+        var coldEntries: [QueueEntry] = []
         var bytes = 0
         _ = rejected.visit(limit: node.slice(Limits.deadLettersPerTick)) { entry in
             guard bytes < Limits.fetchedBytes else { return false }
             if entry.isCold {
-                asked.append(entry)
+                coldEntries.append(entry)
                 bytes += Int(entry.bodyBytes)
             }
             return true
         }
         deadLettering.isFetching = true
-        fetch(asked) { [self] fetch in
+        fetch(coldEntries) { [self] fetch in
             deadLettering.isFetching = false
             guard !queue.isDeleted else { return dropRejected() }
-            for (index, known) in asked.enumerated() {
+            for (index, known) in coldEntries.enumerated() {
                 _ = rejected.update(known.sequence) { [self] entry in
                     // The journal may have moved the message meanwhile.
                     guard entry.isCold, entry.location == known.location else { return nil }

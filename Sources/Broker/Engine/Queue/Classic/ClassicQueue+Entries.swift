@@ -2,7 +2,7 @@ internal import WarrenJournal
 
 /// Restoring messages from the journal, and finding them by sequence.
 extension ClassicQueue {
-    /// Restores one message from the journal. Call it in the order of the arrivals.
+    /// Restores one message from the journal. Messages must be restored in their order of arrival.
     func restore(_ entry: QueueEntry) {
         if maxPriority == 0 { ready.append(entry) } else { sorted.insert(entry) }
         addBytes(of: entry)
@@ -38,7 +38,8 @@ extension ClassicQueue {
         return sorted.update(sequence, change) || rejected.update(sequence, change)
     }
 
-    /// Sequences of all unsettled messages; complete only while clients hold none.
+    /// The sequences of all unsettled messages. Unacknowledged deliveries are not included, so the list is complete
+    /// only if there are none.
     var heldRanges: [ClosedRange<UInt64>] {
         var ranges = sorted.sequenceRuns
         for place in 0..<ready.count {
@@ -61,7 +62,7 @@ extension ClassicQueue {
         readyEntries(after: max(range.lowerBound, 1) - 1, through: range.upperBound, limit: .max)
     }
 
-    /// The next ready messages behind a sequence, up to another one.
+    /// Up to `limit` ready messages with sequences above `sequence` and up to `last`.
     func readyEntries(after sequence: UInt64, through last: UInt64, limit: Int) -> [QueueEntry] {
         var found: [QueueEntry] = []
         sorted.visit(after: sequence) { entry in
@@ -90,7 +91,7 @@ extension ClassicQueue {
         return count
     }
 
-    /// The sequences of all ready messages, as ranges without any other message.
+    /// The sequences of all ready messages, as ranges that contain no other message.
     var readyRanges: [ClosedRange<UInt64>] {
         guard maxPriority == 0 else { return readyRangesByLevel }
         var ranges = sorted.sequenceRuns

@@ -1,7 +1,8 @@
 /// Messages that expire at the queue's head (RabbitMQ, "Time-To-Live and Expiration").
 extension ClassicQueue {
     /// Drops expired messages at the head only: as in RabbitMQ, a message expires when it gets there. Returns false if
-    /// the slice ended first or a message cannot be dead-lettered yet; the rest follows later.
+    /// this tick's budget ran out or a message cannot be dead-lettered yet. The remaining messages are then dropped
+    /// later.
     func dropExpired(includingNow: Bool = false) -> Bool {
         // A mirror leaves that to its leader.
         guard queue.isLocal else { return true }
@@ -13,7 +14,8 @@ extension ClassicQueue {
                 return isForConsumer
             }
             budget -= 1
-            // An import may take long, and the messages behind this one must not expire for lack of deliveries.
+            // An import of definitions may take a long time. Set this message aside, so that the ones behind it do not
+            // expire while deliveries are blocked.
             if rotation.activeCount > 0, !node.areLimitsFinal, let entry = removeFirst() {
                 deadLettering.expired.insert(entry.sequence)
                 deadLetterLater(entry)
@@ -36,10 +38,10 @@ extension ClassicQueue {
         watchHead()
     }
 
-    /// Notes when the head expires.
+    /// Sets a timer for the expiry of the first message.
     func watchHead() {
         guard let expiry = firstExpiry, expiry != QueueEntry.never else { return }
-        // A message has expired only after its time.
+        // A message counts as expired only after its expiry time has passed.
         watch(until: Instant(nanoseconds: expiry &+ 1))
     }
 
@@ -55,7 +57,7 @@ extension ClassicQueue {
         if let watched = watchedExpiry, watched <= node.now { watchedExpiry = nil }
         retryDeadLetteringIfDue()
         if hasExpiring { _ = dropExpired() }
-        // Deliveries may have stopped because expired messages took the slice.
+        // Deliveries may have stopped because expired messages used up the tick's budget.
         if !isScheduled { schedule() }
     }
 }

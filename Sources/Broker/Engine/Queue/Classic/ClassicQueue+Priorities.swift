@@ -4,7 +4,7 @@ internal import WarrenJournal
 /// Priorities of messages (RabbitMQ, "Classic Queues Support Priorities").
 ///
 /// A message's priority is a part of its sequence; see `QueueEntry.sequence`. A queue with priorities keeps all its
-/// messages in `sorted`. So the journal and the mirrors keep the order without knowing of priorities.
+/// messages in `sorted`. So the journal and the mirrors keep the order without knowing about priorities.
 extension ClassicQueue {
     /// The levels of the queue: one for each priority, the highest first.
     var levels: Range<Int> { 0..<Int(maxPriority) + 1 }
@@ -16,17 +16,19 @@ extension ClassicQueue {
         UInt64(level) << QueueEntry.levelShift | arrival
     }
 
-    /// The highest sequence that a message can have which has arrived by then.
+    /// The highest sequence that a message can have if its arrival number is at most `arrival`.
     func highestSequence(ofArrival arrival: UInt64) -> UInt64 { sequence(ofArrival: arrival, in: Int(maxPriority)) }
 
-    /// The sequence for a new message. No priority counts as 0, and one above the queue's highest as that one.
+    /// The sequence for a new message. A missing priority counts as 0, and a priority above the queue's maximum counts
+    /// as the maximum.
     @inline(never)
     func nextSequence(byPriorityOf record: RecordPosition) -> UInt64 {
         let priority = (try? ContentHeaderScan(payload: node.store.header(of: record)))?.priority ?? 0
         return sequence(ofArrival: lastArrival + 1, in: Int(maxPriority - min(priority, maxPriority)))
     }
 
-    /// As `readyRanges`. The sequences of a level have gaps, but behind `takenUpTo` one range covers them all.
+    /// `readyRanges` for a queue with priorities. The sequences of a level have gaps, but a single range covers all
+    /// those above `takenUpTo`.
     var readyRangesByLevel: [ClosedRange<UInt64>] {
         var ranges: [ClosedRange<UInt64>] = []
         for level in levels {

@@ -3,11 +3,13 @@ internal import WarrenJournal
 
 /// Requests about a classic queue on this node.
 extension ClassicQueue {
-    /// Does before a request what the tick would do after it: gives waiting consumers one turn, and drops expired and
-    /// surplus messages. So a channel's next command sees what the channel has published, as in RabbitMQ.
+    /// Brings the queue up to date before a request: gives waiting consumers one turn, and drops messages that have
+    /// expired or exceed the length limit. This way a channel's next command sees the effects of its earlier publishes,
+    /// as in RabbitMQ.
     ///
-    /// Returns false if the request has been postponed, because dropping takes longer. It does not wait for messages that
-    /// come later, nor for more than `Limits.catchUpMilliseconds`: the target of dead letters may be stuck.
+    /// Returns false if the request was postponed because there are more messages to drop. A request does not wait for
+    /// messages that arrive after it. It waits at most `Limits.catchUpMilliseconds`, because the dead-letter target may
+    /// be stuck.
     func catchUp(before pending: PendingRequest, budget: inout Int) -> Bool {
         deliverWaiting(budget: &budget)
         let before = readyCount
@@ -31,7 +33,7 @@ extension ClassicQueue {
         var postponed = pending
         postponed.wait = wait
         if queue.deadLetters == nil, node.areLimitsFinal {
-            // Dropping has used up this tick's budget, and goes on in the next.
+            // Dropping has used up this tick's budget, and continues in the next tick.
             node.submit(postponed)
         } else {
             queue.postpone(postponed)
@@ -72,7 +74,9 @@ extension ClassicQueue {
         _ consume: BasicConsume, prefetch: Int, from origin: Origin
     ) throws(ProtocolException) -> Answer {
         guard case .channel(let reference) = origin, let channel = node.channel(reference) else { return .done }
-        if queue.hasExclusiveConsumer || consume.exclusive && (rotation.isSingle || !queue.consumers.isEmpty) {
+        let mayBeExclusive = !rotation.isSingle && queue.consumers.isEmpty
+        let isRefusedAsExclusive = consume.exclusive && !mayBeExclusive
+        if queue.hasExclusiveConsumer || isRefusedAsExclusive {
             throw node.exclusiveUse(queue)
         }
         return .consuming(Consumer(consume, channel: channel, queue: queue, prefetch: prefetch), queue)

@@ -3,25 +3,26 @@ internal import WarrenJournal
 /// The messages of a classic queue in this node's store, and their delivery. On a mirror it is the copy, which delivers
 /// nothing.
 ///
-/// A message keeps its sequence for life. The sequences in `sorted` are lower than all in `ready`.
+/// A message's sequence never changes. All sequences in `sorted` are lower than those in `ready`.
 final class ClassicQueue {
     /// Owns this object.
     unowned let queue: Queue
     /// Unowned: the node outlives everything it owns.
     unowned(unsafe) let node: Node
 
-    /// The highest priority that the queue tells apart; 0 without priorities.
+    /// The highest priority that the queue supports; 0 if it has no priorities.
     let maxPriority: UInt8
-    /// With priorities: for each level the highest sequence that has been taken out of the queue.
+    /// For each level of a queue with priorities, the highest sequence that has been taken out of the queue.
     private(set) var takenUpTo: [UInt64]
 
     /// Messages that were never delivered.
     @exclusivity(unchecked) var ready = EntryRing<QueueEntry>()
-    /// Requeued messages; on a mirror and in a queue with priorities all messages. They are delivered before `ready`.
+    /// Requeued messages, which are delivered before those in `ready`. A mirror and a queue with priorities keep all
+    /// their messages here.
     @exclusivity(unchecked) var sorted = SortedEntries()
     /// Rejected messages that wait to be dead-lettered, and expired ones that would hold up consumers meanwhile.
     @exclusivity(unchecked) var rejected = SortedEntries()
-    /// The sequence of the message that has come last.
+    /// The sequence of the most recently enqueued message.
     @exclusivity(unchecked) var lastSequence: UInt64 = 0
     /// Bytes of the bodies of ready messages.
     @exclusivity(unchecked) private(set) var readyBytes = 0
@@ -29,22 +30,24 @@ final class ClassicQueue {
     @exclusivity(unchecked) private(set) var readyPersistentBytes = 0
     /// Cold ready messages: on disk, not in memory.
     @exclusivity(unchecked) var coldReady = 0
-    /// What commits that are not complete have put into the queue.
+    /// The messages that unfinished commits have put into the queue.
     @exclusivity(unchecked) var openCommits = OpenCommits()
-    /// Highest arrival of a message that was delivered or marked since the start. On a mirror: as far as it has heard.
+    /// The highest arrival of a message that was delivered or marked as redelivered since the node started. On a
+    /// mirror, it is the highest that the leader has reported.
     @exclusivity(unchecked) var deliveredUpTo: UInt64 = 0
-    /// Messages up to this arrival are marked as redelivered: a client may have got them before a restart, or from an
-    /// earlier leader. A message without the mark has never been delivered (RabbitMQ, "Reliability Guide"). Deliveries
-    /// wait for neither the disk nor mirrors, so after a crash nothing tells which ones there were.
+    /// Messages up to this arrival are marked as redelivered: a client may have received them before a restart, or from
+    /// an earlier leader. A message without the mark has never been delivered (RabbitMQ, "Reliability Guide").
+    /// Deliveries wait for neither the disk nor the mirrors, so after a crash it is unknown which messages were
+    /// delivered.
     @exclusivity(unchecked) var markedUpTo: UInt64 = 0
 
     @exclusivity(unchecked) var rotation: ConsumerRotation
-    /// In the node's list of queues that have something to deliver.
+    /// Whether the queue is in the node's list of queues that have something to deliver.
     @exclusivity(unchecked) var isScheduled = false
-    /// In the node's list of queues that are over their length.
+    /// Whether the queue is in the node's list of queues that exceed their length limit.
     private(set) var isNotedOverLength = false
-    /// Whether requeued messages have made it so. A new message goes to a waiting consumer before the limit applies, but
-    /// a requeued one meets the limit first, as in RabbitMQ.
+    /// Whether requeued messages have taken the queue over its length limit. A new message goes to a waiting consumer
+    /// before the limit applies, but for a requeued one the limit applies first, as in RabbitMQ.
     @exclusivity(unchecked) private var isOverLengthByRequeue = false
 
     /// Set if this node leads a mirrored queue.
@@ -53,7 +56,7 @@ final class ClassicQueue {
     var mirror: Mirror?
 
     var reading = ReadAhead()
-    /// For each level.
+    /// The progress of eviction, for each priority level.
     var eviction: [EvictionProgress]
     var deadLettering = DeadLetterWait()
 
@@ -61,8 +64,8 @@ final class ClassicQueue {
     @exclusivity(unchecked) var hasExpiring = false
     /// When the first message expires; nil if no timer is set for that.
     var watchedExpiry: Instant?
-    /// When a message came into the empty queue while a consumer waited. Until the consumer has had its turn, messages
-    /// expire as of that moment: otherwise one with a TTL of 0 would never be delivered.
+    /// The time at which a message arrived in the empty queue while a consumer was waiting. Until that consumer has had
+    /// its turn, expiry is judged by this time. Otherwise a message with a TTL of 0 would never be delivered.
     @exclusivity(unchecked) var arrivalForConsumer: Instant?
     /// When the `expires` countdown began.
     var lastUsed: Instant
@@ -88,10 +91,10 @@ final class ClassicQueue {
     /// Makes sure that new messages arrive after the one with this sequence.
     func hasSeen(_ sequence: UInt64) { lastSequence = max(lastArrival, QueueEntry.arrival(of: sequence)) }
 
-    /// Marks all messages that have come so far as redelivered.
+    /// Marks all messages enqueued so far as redelivered.
     func markAll() { markedUpTo = lastArrival }
 
-    /// Marks the message that has come last as redelivered.
+    /// Marks the most recently enqueued message as redelivered.
     func markLast() {
         _ = update(lastSequence) { entry in
             var marked = entry
@@ -159,38 +162,41 @@ final class ClassicQueue {
         return isFull(forBodyBytes: bodyBytes)
     }
 
-    /// Lets waiting consumers take messages now, if the queue would refuse one more. That shows whether they still wait:
-    /// otherwise all publishes of one read would pass the limit.
+    /// Lets waiting consumers take messages now, if the queue would refuse one more. This reveals whether they can
+    /// still take messages. Otherwise all publishes from one socket read would bypass the limit.
     func makeRoom(forBodyBytes bodyBytes: Int) {
         guard limits.rejectsPublishes, isFull(forBodyBytes: bodyBytes) else { return }
         var budget = Limits.deliveriesPerTurn
         deliverWaiting(budget: &budget)
-        // A message with no time to live that no consumer has taken must not keep out the next one of the same read.
+        // A message with a TTL of 0 that no consumer has taken must not cause the next publish of the same socket read
+        // to be refused.
         if hasExpiring, rotation.activeCount == 0 { _ = dropExpired(includingNow: true) }
     }
 
-    /// Whether the oldest messages must go. A queue that refuses publishes keeps them, also when commits and requeued
-    /// messages have made it longer than its limit. A mirror leaves that to its leader.
+    /// Whether the oldest messages must be dropped. A queue that refuses publishes keeps them, even if commits and
+    /// requeued messages have made it longer than its limit. A mirror leaves that to its leader.
     private var isOverLength: Bool {
         !limits.rejectsPublishes && queue.isLocal
             && limits.isOver(count: readyCount - openCommits.count, bytes: readyBytes - openCommits.bytes)
     }
 
-    /// Whether rejected messages wait to be dead-lettered, or expired and surplus ones up to an arrival.
+    /// Whether any messages are waiting to be dead-lettered: rejected ones, or those up to the arrival `last` that have
+    /// expired or exceed the length limit.
     func isDeadLettering(through last: UInt64) -> Bool {
         guard queue.deadLetters != nil else { return false }
         guard rejected.isEmpty else { return true }
         return mustDropHead(through: last)
     }
 
-    /// Whether the first message is expired or surplus, and has at most this arrival.
+    /// Whether the first message has expired or exceeds the length limit, and its arrival is at most `last`.
     func mustDropHead(through last: UInt64) -> Bool {
         guard let head = firstEntry, head.arrival <= last else { return false }
         return isOverLength || head.expiry < node.now.nanoseconds
     }
 
-    /// The last arrival of the expired and surplus messages at the head that wait to be dead-lettered; 0 for none.
-    var lastDead: UInt64 {
+    /// The highest arrival among the messages at the head that are waiting to be dead-lettered because they have
+    /// expired or exceed the length limit; 0 if there are none.
+    var lastArrivalToDeadLetter: UInt64 {
         guard queue.deadLetters != nil else { return 0 }
         var last: UInt64 = 0
         var count = readyCount - openCommits.count
@@ -209,7 +215,7 @@ final class ClassicQueue {
         return last
     }
 
-    /// Has the oldest messages dropped after this tick's deliveries, if the queue is over its length.
+    /// If the queue exceeds its length limit, asks the node to drop the oldest messages after this tick's deliveries.
     @inline(never)
     func noteLength() {
         guard !isNotedOverLength, limits.limitsLength, isOverLength else { return }
@@ -217,10 +223,11 @@ final class ClassicQueue {
         node.work.add(overLength: queue)
     }
 
-    /// Drops the oldest messages until the queue is within its length, at most `budget` of them; returns whether it is.
+    /// Drops up to `budget` of the oldest messages, until the queue is within its length limit. Returns false if the
+    /// budget ran out first.
     func dropHead(budget: inout Int) -> Bool {
         while isOverLength, budget > 0 {
-            // The first message cannot be dead-lettered yet. The queue is noted again when it can.
+            // The first message cannot be dead-lettered yet. `noteLength` is called again once it can be.
             guard canDropHead() else { break }
             guard let entry = removeFirst() else { break }
             node.deadLetter(entry, of: queue, .maxLength)
@@ -255,8 +262,8 @@ final class ClassicQueue {
 
     func removeFirst() -> QueueEntry? {
         let entry: QueueEntry
-        if let back = sorted.popFirst() {
-            entry = back
+        if let sortedEntry = sorted.popFirst() {
+            entry = sortedEntry
             if maxPriority > 0 { takenUpTo[level(of: entry)] = max(takenUpTo[level(of: entry)], entry.sequence) }
         } else if !ready.isEmpty {
             entry = ready.first
@@ -293,7 +300,8 @@ final class ClassicQueue {
         if rotation.add(consumer), !isScheduled { schedule() }
     }
 
-    /// A consumer has left the queue. If it was the single active one, the oldest with the highest priority follows it.
+    /// A consumer has left the queue. If it was the single active one, the oldest consumer with the highest priority
+    /// takes over.
     func removed(_ consumer: Consumer) {
         touch()
         guard rotation.removed(consumer), let next = queue.subscribed.min(by: { $0.priority > $1.priority })
@@ -313,8 +321,8 @@ final class ClassicQueue {
     @inline(__always)
     var isHeldBack: Bool { mirrorLeader?.isHoldingBack ?? false }
 
-    /// Delivers up to `budget` messages, consumers in turn, until messages, credit or room end.
-    /// Returns what is left of the budget; 0 means that there may be more to do.
+    /// Delivers up to `budget` messages to the consumers in turn, until the messages, their credit or their
+    /// connections' room run out. Returns what is left of the budget; 0 means that there may be more to do.
     func deliver(budget: Int) -> Int {
         defer { arrivalForConsumer = nil }
         if isHeldBack { return budget }
@@ -323,7 +331,8 @@ final class ClassicQueue {
         if hasExpiring, !dropExpired() { return budget }
         while budget > 0, readyCount > 0, let consumer = rotation.next() {
             let delivered = deliverRun(to: consumer, limit: rotation.activeCount == 1 ? budget : 1)
-            // Expired messages took the slice, or the first message is being read back. Deliveries resume later.
+            // Expired messages used up the tick's budget, or the first message is being read back. Deliveries resume
+            // later.
             if delivered == 0 { break }
             budget -= delivered
             rotation.advance()
@@ -331,7 +340,8 @@ final class ClassicQueue {
         return budget
     }
 
-    /// Gives waiting consumers a turn ahead of the tick's deliveries, and takes it from a budget of messages.
+    /// Gives waiting consumers a turn ahead of the tick's deliveries, and subtracts the delivered messages from
+    /// `budget`.
     func deliverWaiting(budget: inout Int) {
         guard isScheduled else { return }
         let share = min(budget, Limits.deliveriesPerTurn)
@@ -342,7 +352,8 @@ final class ClassicQueue {
 
     private func deliverRun(to consumer: Consumer, limit: Int) -> Int {
         // Each use of an unowned reference costs two atomic operations: read them once.
-        let (channel, queue): (Channel, Queue) = (consumer.channel, queue)
+        let channel: Channel = consumer.channel
+        let queue: Queue = queue
         var delivered = 0
         while delivered < limit, consumer.hasCredit(on: channel), channel.canTakeDelivery, let entry = popFirst() {
             channel.deliver(entry, from: queue, to: consumer)

@@ -1,12 +1,17 @@
 internal import DequeModule
 
-/// The consumers of a classic queue that may take a delivery, by priority, and equal ones in round-robin order.
+/// The consumers of a classic queue that may take a delivery, ordered by priority. Consumers with the same priority
+/// take turns.
 struct ConsumerRotation {
+    /// Up to this many cancelled consumers are simply left in the rotation until their turn.
+    private static var maxCancelled: Int { 64 }
+
     private var consumers = Deque<Consumer>()
-    /// Cancelled consumers among them. Each leaves at its next turn, or earlier if there are many.
+    /// The number of cancelled consumers in `consumers`. Each is removed at its next turn, or earlier if there are
+    /// many.
     private var cancelledCount = 0
 
-    /// Whether only one consumer at a time gets deliveries, and which.
+    /// Whether the queue has a single active consumer. If so, `single` is that consumer.
     let isSingle: Bool
     private(set) var single: Consumer?
 
@@ -29,7 +34,8 @@ struct ConsumerRotation {
         return true
     }
 
-    /// The consumer whose turn it is. Consumers before it that cannot take a delivery leave, until `Queue.resume`.
+    /// The consumer whose turn it is. Consumers before it that cannot take a delivery leave the rotation until
+    /// `Queue.resume` is called for them.
     @inline(__always)
     mutating func next() -> Consumer? {
         while let consumer = consumers.first {
@@ -54,7 +60,7 @@ struct ConsumerRotation {
     mutating func cancelled(_ consumer: Consumer) {
         guard consumer.isInRotation else { return }
         cancelledCount += 1
-        guard cancelledCount > 64, cancelledCount > consumers.count / 2 else { return }
+        guard cancelledCount > Self.maxCancelled, cancelledCount > consumers.count / 2 else { return }
         consumers.removeAll { $0.isCancelled }
         cancelledCount = 0
     }

@@ -1,12 +1,12 @@
 /// A first-in, first-out queue of trivial entries, stored in blocks of a fixed size.
 ///
-/// Growing and shrinking move no entry and touch one block, so that a queue of millions costs a tick no more than an
-/// empty one. A ring that never held an entry uses no memory. `Deque` takes three times as long to append and copies
-/// everything when it grows.
+/// Growing and shrinking move no entry and touch one block, so a queue with millions of entries takes no more time per
+/// tick than an empty one. A ring that never held an entry uses no memory. `Deque` takes three times as long to append
+/// and copies everything when it grows.
 struct EntryRing<Entry: BitwiseCopyable>: ~Copyable {
     private static var shift: Int { 7 }
     private static var blockEntries: Int { 1 << shift }
-    /// Most freed blocks at the front of `blocks` before the array is compacted.
+    /// The maximum number of freed blocks at the front of `blocks` before the array is compacted.
     private static var maxDeadBlocks: Int { 1024 }
 
     private var blocks: ContiguousArray<UnsafeMutablePointer<Entry>> = []
@@ -45,7 +45,7 @@ struct EntryRing<Entry: BitwiseCopyable>: ~Copyable {
         return blocks[firstBlock][head]
     }
 
-    /// The entry at a place, counted from the first.
+    /// The entry at an index, counted from the first.
     subscript(index: Int) -> Entry {
         get {
             precondition(index >= 0 && index < count)
@@ -57,13 +57,14 @@ struct EntryRing<Entry: BitwiseCopyable>: ~Copyable {
         }
     }
 
-    /// The first place whose entry has this key or a higher one; keys ascend, mostly without gaps.
+    /// The index of the first entry whose key is at least `key`. Keys must ascend. The search is fastest if they have
+    /// no gaps.
     func firstPlace(from key: UInt64, by keyOf: (Entry) -> UInt64) -> Int {
         guard count > 0, key > keyOf(first) else { return 0 }
         var low = 1
         var high = count
         let distance = key - keyOf(first)
-        // Keys ascend, so the entry is at most `distance` places behind the first.
+        // Keys ascend, so the entry is at most `distance` places after the first.
         if distance < UInt64(count) {
             high = Int(distance)
             if keyOf(self[high]) == key { return high }

@@ -8,7 +8,7 @@ extension Node {
                 continue
             }
             guard !queue.isDeleted, let classic = queue.stored else { continue }
-            // Dead letters may have come after the deliveries, and a consumer may wait for them.
+            // Dead letters may have arrived after this tick's deliveries, and a consumer may be waiting for them.
             classic.deliverWaiting(budget: &budget)
             if !classic.dropHead(budget: &budget) { work.add(overLength: queue) }
         }

@@ -1,7 +1,7 @@
-/// What commits of several ticks have put into a queue before they are complete.
+/// The messages that unfinished commits have put into a queue. A large commit takes several ticks.
 ///
-/// A crash before its end undoes such a commit, but not what others have done because of it. So its messages do not
-/// count for the queue's length yet, and are not dead-lettered.
+/// A crash undoes an unfinished commit, but not its side effects, such as dropped messages. So its messages do not
+/// count towards the queue's length yet, and are not dead-lettered.
 struct OpenCommits {
     private struct Part {
         let commit: UInt64
@@ -45,7 +45,7 @@ extension ClassicQueue {
     /// Whether a message of this queue is certainly committed.
     func isCommitted(_ entry: QueueEntry) -> Bool { entry.arrival < openCommits.firstArrival }
 
-    /// A commit that has put messages in here is complete.
+    /// A commit that has put messages into this queue is complete.
     func committed(_ number: UInt64) {
         openCommits.end(number)
         noteLength()

@@ -7,15 +7,15 @@ struct SortedEntries: ~Copyable {
         let entries: UnsafeMutablePointer<QueueEntry>
         /// Position of the first entry.
         var start = 0
-        /// Behind the last entry.
+        /// Position after the last entry.
         var end = 0
 
         var lastSequence: UInt64 { entries[end - 1].sequence }
     }
 
     private static var capacity: Int { 128 }
-    /// Most freed blocks at the front of `blocks` before the array is compacted.
-    private static var maxDead: Int { 1024 }
+    /// The maximum number of freed blocks at the front of `blocks` before the array is compacted.
+    private static var maxDeadBlocks: Int { 1024 }
 
     /// No block is empty; those before `firstBlock` are freed.
     private var blocks: ContiguousArray<Block> = []
@@ -53,7 +53,7 @@ struct SortedEntries: ~Copyable {
         blocks[last].end += 1
     }
 
-    /// The first block that ends at this sequence or behind it. The caller makes sure that there is one.
+    /// The first block that ends at or after this sequence. The caller makes sure that there is one.
     private func block(for sequence: UInt64) -> Int {
         var low = firstBlock
         var high = blocks.count - 1
@@ -139,8 +139,8 @@ struct SortedEntries: ~Copyable {
         return entry
     }
 
-    /// Visits at most `limit` entries in the order of their sequences, until `visit` returns false. Returns whether it
-    /// never did.
+    /// Visits at most `limit` entries in the order of their sequences. Stops and returns false as soon as `visit`
+    /// returns false.
     func visit(limit: Int, _ visit: (QueueEntry) -> Bool) -> Bool {
         var left = limit
         for block in blocks[firstBlock...] {
@@ -153,14 +153,14 @@ struct SortedEntries: ~Copyable {
         return true
     }
 
-    /// Visits entries behind a sequence in their order until `visit` returns false. Returns whether it never did.
+    /// Visits the entries after `sequence` in order. Stops and returns false as soon as `visit` returns false.
     @discardableResult
     func visit(after sequence: UInt64, _ visit: (QueueEntry) -> Bool) -> Bool {
         replace(after: sequence) { visit($0) ? $0 : nil }
     }
 
-    /// Replaces entries behind a sequence, in their order, by what `change` returns, until that is nil. Returns whether
-    /// it never was.
+    /// Replaces the entries after `sequence` with the results of `change`, in order. Stops and returns false as soon as
+    /// `change` returns nil.
     func replace(after sequence: UInt64, _ change: (QueueEntry) -> QueueEntry?) -> Bool {
         guard count > 0, let last = blocks.last, sequence < last.lastSequence else { return true }
         for block in blocks[self.block(for: sequence)...] {
@@ -197,9 +197,9 @@ struct SortedEntries: ~Copyable {
             blocks[firstBlock].entries.deallocate()
             firstBlock += 1
             if firstBlock == blocks.count {
-                blocks.removeAll(keepingCapacity: blocks.count <= Self.maxDead)
+                blocks.removeAll(keepingCapacity: blocks.count <= Self.maxDeadBlocks)
                 firstBlock = 0
-            } else if firstBlock > Self.maxDead, firstBlock > blocks.count / 2 {
+            } else if firstBlock > Self.maxDeadBlocks, firstBlock > blocks.count / 2 {
                 blocks.removeFirst(firstBlock)
                 firstBlock = 0
             }

@@ -30,7 +30,10 @@ struct DeadLetterTarget: Hashable {
     /// Nil if each message keeps its own key.
     let routingKey: [UInt8]?
 
-    /// Reads a queue's arguments; nil without an exchange. Throws RabbitMQ's errors.
+    /// Reads the target from a queue's arguments. Returns nil if they name no dead-letter exchange.
+    ///
+    /// - Throws: `PRECONDITION_FAILED`, with RabbitMQ's text, if an argument is not a string, or if there is a routing
+    ///   key but no exchange.
     init?(_ arguments: FieldTable, queue: String, virtualHost: String) throws(ProtocolException) {
         func invalid(_ why: String) -> ProtocolException {
             ProtocolException(
@@ -69,7 +72,8 @@ struct DeadLetterTarget: Hashable {
 /// The content header of a dead-lettered message: `x-death` lists its deaths, and the expiration is removed.
 struct DeathHeader {
     let bytes: [UInt8]
-    /// The keys of `CC` and `BCC`, and those of `BCC` alone, if the dead letter goes to them too.
+    /// `copies` has the routing keys from `CC` and `BCC`, and `blindCopies` those from `BCC` alone. Both are empty
+    /// unless the dead letter is routed with these keys too.
     let copies: [[UInt8]]
     let blindCopies: [[UInt8]]
     private let deaths: [FieldTable]
@@ -106,8 +110,9 @@ struct DeathHeader {
         }
     }
 
-    /// Whether dead-lettering to a queue would be a cycle: the message has died there, and neither then nor since was
-    /// it rejected (RabbitMQ, "Dead Letter Exchanges": automatically dead-lettered message cycles).
+    /// Whether dead-lettering to a queue would be a cycle: the message was dead-lettered from that queue before, and no
+    /// client has rejected it at that point or since (RabbitMQ, "Dead Letter Exchanges": automatically dead-lettered
+    /// message cycles).
     func isCycle(_ queue: String) -> Bool {
         let name = FieldValue.string(queue)
         guard let place = deaths.firstIndex(where: { $0["queue"] == name }) else { return false }
@@ -137,7 +142,7 @@ struct DeathHeader {
             headers["x-first-death-exchange"] = death["exchange"]
             deaths = [death]
         default:
-            // Some clients publish a received message again with its headers turned into text. The list starts anew.
+            // Some clients publish a received message again with its headers turned into text. Start a new list.
             deaths = [death]
         }
         headers[list] = .array(deaths.map { .table($0) })

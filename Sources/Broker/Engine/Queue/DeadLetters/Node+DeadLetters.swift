@@ -37,14 +37,14 @@ struct DeadLetterTurn {
 /// the message until it has arrived; see `QuorumMember+DeadLetters`. RabbitMQ promises less ("Dead Letter Exchanges":
 /// at-most-once).
 extension Node {
-    /// Whether more may be dead-lettered now: the tick has budget left, the targets are final, and disk and other nodes
-    /// keep up. Quorum queues need not: each has an outbox, which sends it one batch at a time and keeps the rest on the
-    /// disk.
+    /// Whether more messages may be dead-lettered now: the tick has budget left, the targets are final, and the disk
+    /// and the other nodes are keeping up. Quorum queues need not keep up, because each has an outbox that sends one
+    /// batch at a time and keeps the rest on disk.
     var mayDeadLetter: Bool {
         !deadLetters.isTickFull && areLimitsFinal && !isDiskBehind && !(cluster?.relays.isControlBackedUp ?? false)
     }
 
-    /// When to look again whether messages may be dropped or dead-lettered.
+    /// When to check again whether messages may be dropped or dead-lettered.
     var nextDeadLetterTry: Instant {
         guard isServing, !policyRollout.isImporting(at: now) else {
             return now.advanced(milliseconds: Limits.heldLimitsMilliseconds)
@@ -54,12 +54,12 @@ extension Node {
 
     /// Retries work when more may be dead-lettered. `work` returns whether it is done.
     func whenMayDeadLetter(_ work: @escaping (Node) -> Bool) {
-        guard !deadLetters.isTickFull else { return later(.control { $0.carryOnDeadLettering(work) }) }
+        guard !deadLetters.isTickFull else { return later(.control { $0.runDeadLetterWork(work) }) }
         if deadLetters.waiting.isEmpty { timers.insert(Timer(deadline: nextDeadLetterTry, target: .deadLetters)) }
         deadLetters.waiting.append(work)
     }
 
-    private func carryOnDeadLettering(_ work: @escaping (Node) -> Bool) -> Bool {
+    private func runDeadLetterWork(_ work: @escaping (Node) -> Bool) -> Bool {
         // During shutdown unfinished work is dropped.
         if !work(self), !isShuttingDown { whenMayDeadLetter(work) }
         return true
@@ -69,15 +69,15 @@ extension Node {
     func goOnDeadLettering() {
         let waiting = deadLetters.waiting
         deadLetters.waiting = []
-        for work in waiting { later(.control { $0.carryOnDeadLettering(work) }) }
+        for work in waiting { later(.control { $0.runDeadLetterWork(work) }) }
     }
 
-    /// Removes a message from its queue, and dead-letters it if the queue has a dead-letter exchange. Then the message
-    /// must be in memory; see `ClassicQueue.isWhole`.
+    /// Removes a message from its queue, and dead-letters it if the queue has a dead-letter exchange. In that case the
+    /// message must be in memory; see `ClassicQueue.isWhole`.
     func deadLetter(_ entry: QueueEntry, of queue: Queue, _ reason: DeathReason) {
         var awaited: Publish?
         if let target = queue.deadLetters, !entry.isCold {
-            // Another commit may have settled the body's other copies, and a crash undo that.
+            // Another open commit may have settled the other copies of the body, and a crash could undo that.
             let hasOtherCommits = store.openCommits > (store.currentCommit == nil ? 0 : 1)
             let mayMove = store.memory.references(to: entry.record) == 1 && !hasOtherCommits
             awaited = publishDeadLetter(
@@ -95,9 +95,16 @@ extension Node {
             return drop(entry, of: queue)
         }
         // A commit cannot postpone a dead letter: both must be journaled together.
-        let isInTime = committing != nil || mayDeadLetter && classic.rejected.isEmpty && classic.isCommitted(entry)
-        guard isInTime, classic.isWhole(entry) else { return classic.deadLetterLater(entry) }
+        let isInCommit = committing != nil
+        guard isInCommit || canDeadLetterNow(entry, of: classic), classic.isWhole(entry) else {
+            return classic.deadLetterLater(entry)
+        }
         deadLetter(entry, of: queue, .rejected)
+    }
+
+    /// Whether a rejected message can be dead-lettered at once, without overtaking those that are waiting.
+    private func canDeadLetterNow(_ entry: QueueEntry, of classic: ClassicQueue) -> Bool {
+        mayDeadLetter && classic.rejected.isEmpty && classic.isCommitted(entry)
     }
 
     /// Dead-letters a message that a full queue refused. The caller keeps its reference to the record.
@@ -115,27 +122,31 @@ extension Node {
         deadLetters.refused.append(RefusedMessage(record: record, queue: queue))
         guard !deadLetters.isServingRefused else { return }
         deadLetters.isServingRefused = true
-        later(.control { $0.carryOnDeadLettering { $0.deadLetterRefused() } })
+        later(.control { $0.runDeadLetterWork { $0.deadLetterRefused() } })
     }
 
-    /// Whether the refused message is a dead letter itself. Its old queue's record of it ends with this batch, so a crash
-    /// would lose it if it waited in memory. It may exceed the tick's budget, but not without end, because refusals can
-    /// cause further ones.
+    /// Whether a refused message must be dead-lettered at once. That is so during a commit, and if the message is
+    /// itself a dead letter: its removal from its old queue is in the current journal batch, so a crash would lose it
+    /// while it waited in memory. Such dead letters may exceed the tick's budget, but only up to a limit, because one
+    /// refusal can cause another.
     private var mustDeadLetter: Bool {
-        committing != nil
-            || deadLetters.depth > 0 && deadLetters.messages > -Limits.deadLettersPerTick && !store.isBehind
+        if committing != nil { return true }
+        let isDeadLetter = deadLetters.depth > 0
+        let isWithinOverdraft = deadLetters.messages > -Limits.deadLettersPerTick
+        return isDeadLetter && isWithinOverdraft && !store.isBehind
     }
 
     private func deadLetterRefused() -> Bool {
-        // What is left when the node stops is lost. Queues may go on refusing each other's messages, so this ends too.
-        var extra = isShuttingDown ? Limits.refusedDeadLetters : 0
-        while mayDeadLetter || extra > 0, let next = deadLetters.refused.first {
-            extra -= 1
+        // Messages that are left when the node stops are lost, so shutdown gets an extra budget. It is limited, because
+        // queues may keep refusing each other's messages.
+        var shutdownBudget = isShuttingDown ? Limits.refusedDeadLetters : 0
+        while mayDeadLetter || shutdownBudget > 0, let next = deadLetters.refused.first {
+            shutdownBudget -= 1
             // If another queue has the message too, its chunks may have left memory meanwhile.
-            let isThere = store.bodies.hasChunks(of: next.record, ready: isShuttingDown ? nil : { _ in })
-            guard isThere || isShuttingDown else { return false }
+            let isInMemory = store.bodies.hasChunks(of: next.record, ready: isShuttingDown ? nil : { _ in })
+            guard isInMemory || isShuttingDown else { return false }
             deadLetters.refused.removeFirst()
-            if isThere, let target = next.queue.deadLetters {
+            if isInMemory, let target = next.queue.deadLetters {
                 _ = publishDeadLetter(
                     next.record, of: next.queue, to: target, .maxLength, movingChunks: false, isAwaited: false)
             }
@@ -147,8 +158,8 @@ extension Node {
 
     // MARK: One message
 
-    /// Publishes a message as a dead letter. With `isAwaited`, returns the dead letter with a reference to its record;
-    /// nil if no queue takes it.
+    /// Publishes a message as a dead letter. If `isAwaited` is set and a queue takes the dead letter, returns it with a
+    /// retained record. Otherwise returns nil.
     private func publishDeadLetter(
         _ record: RecordPosition, of queue: Queue, to target: DeadLetterTarget, _ reason: DeathReason,
         movingChunks: Bool, isAwaited: Bool
@@ -157,14 +168,14 @@ extension Node {
         let shape = MessageRecord.shape(of: bytes)
         guard let letter = letter(UnsafeRawPointer(bytes), shape, of: queue, to: target, reason), letter.isRouted
         else { return nil }
-        let fresh = store.allocate(key: letter.key, header: letter.header.bytes, bodyBytes: shape.bodyBytes)
+        let newRecord = store.allocate(key: letter.key, header: letter.header.bytes, bodyBytes: shape.bodyBytes)
         if shape.isChunked, movingChunks {
-            store.bodies.moveChunks(from: record, to: fresh)
+            store.bodies.moveChunks(from: record, to: newRecord)
         } else {
-            store.copyBody(of: record, to: fresh)
+            store.copyBody(of: record, to: newRecord)
         }
-        if isAwaited { store.memory.retain(fresh) }
-        let publish = letter.publish(fresh, bodyBytes: shape.bodyBytes)
+        if isAwaited { store.memory.retain(newRecord) }
+        let publish = letter.publish(newRecord, bodyBytes: shape.bodyBytes)
         if let committing {
             for queue in letter.queues { committing.isAboutToFill(queue, bodyBytes: shape.bodyBytes) }
         }
@@ -182,8 +193,12 @@ extension Node {
         case kept
     }
 
-    /// Makes a dead letter of a message that a quorum queue dropped, in its log's format. `keeps` gets the queues that it
-    /// would go to, and says whether it stays where it is.
+    /// Creates the dead letter for a message that a quorum queue has dropped.
+    ///
+    /// - Parameters:
+    ///   - message: The message in the format of the queue's log.
+    ///   - keeps: Receives the queues that the dead letter would go to, and returns whether it must stay in the quorum
+    ///     queue for now.
     func deadLetter(
         ofDropped message: UnsafeRawBufferPointer, by queue: Queue, to target: DeadLetterTarget,
         _ reason: DeathReason, keeps: ([Queue]) -> Bool
@@ -193,13 +208,13 @@ extension Node {
         let start = base - MessageRecord.memoryBytes
         let hasExchange = queue.virtualHost.exchanges[String(decoding: target.exchange, as: UTF8.self)] != nil
         if !hasExchange, keeps([]) { return .kept }
-        // A dead letter that cannot be written would wait for ever.
+        // Do not keep a dead letter that cannot be encoded, because it would wait forever.
         guard let letter = letter(start, shape, of: queue, to: target, reason) else { return .gone }
         guard !keeps(letter.queues) else { return .kept }
         guard letter.isRouted else { return .gone }
-        let fresh = store.allocate(key: letter.key, header: letter.header.bytes, bodyBytes: shape.bodyBytes)
-        store.storeBody(UnsafeRawBufferPointer(start: start + shape.bodyOffset, count: shape.bodyBytes), in: fresh)
-        return .published(letter.publish(fresh, bodyBytes: shape.bodyBytes))
+        let newRecord = store.allocate(key: letter.key, header: letter.header.bytes, bodyBytes: shape.bodyBytes)
+        store.storeBody(UnsafeRawBufferPointer(start: start + shape.bodyOffset, count: shape.bodyBytes), in: newRecord)
+        return .published(letter.publish(newRecord, bodyBytes: shape.bodyBytes))
     }
 
     /// A message with its new key and header, and its queues.
@@ -210,8 +225,8 @@ extension Node {
         let queues: [Queue]
         let isPersistent: Bool
 
-        /// A dead letter that goes nowhere is in no counter, as in RabbitMQ: the counter of unroutable messages tells of
-        /// publishers' mistakes.
+        /// An unroutable dead letter is not counted, as in RabbitMQ: the counter of unroutable messages is meant to
+        /// reveal publishers' mistakes.
         var isRouted: Bool { !queues.isEmpty || !route.replies.isEmpty }
 
         func publish(_ record: RecordPosition, bodyBytes: Int) -> Publish {
@@ -220,13 +235,15 @@ extension Node {
         }
     }
 
-    /// Nil if the exchange does not exist, or the dead letter cannot be written.
+    /// Rewrites and routes a message as a dead letter. Returns nil if the exchange does not exist or the dead letter
+    /// cannot be encoded.
     private func letter(
         _ record: UnsafeRawPointer, _ shape: MessageRecord.Shape, of queue: Queue, to target: DeadLetterTarget,
         _ reason: DeathReason
     ) -> RewrittenMessage? {
         deadLetters.messages -= 1
-        // A body in chunks costs no copy here, but the dead letters of a tick go to another node as one transaction.
+        // A chunked body is not copied here. It still counts, because a tick's dead letters go to another node as one
+        // transaction.
         deadLetters.bytes -= shape.bodyBytes + shape.headerBytes
         let old = UnsafeRawBufferPointer(start: record + shape.keyOffset, count: shape.keyBytes)
         let oldHeader = UnsafeRawBufferPointer(start: record + shape.headerOffset, count: shape.headerBytes)

@@ -34,20 +34,21 @@ extension MessageStore {
 /// handling): how often the message came back, as a signed 64-bit number.
 struct DeliveryCountHeader {
     private static let name = Array("x-delivery-count".utf8)
-    /// Name with its length, type, number.
+    /// The size of the table entry: the name's length, the name, the type tag and the value.
     private static let pairBytes = 1 + 16 + 1 + 8
     /// What precedes the properties: class, weight, body size, flags.
     private static let flagsOffset = 12
 
     private let header: UnsafeRawBufferPointer
     private let count: UInt32
-    /// Where the length of the headers is, or must be inserted; and the headers, if there are any.
+    /// `place` is the offset at which the length of the headers table is, or must be inserted. `pairs` is the table's
+    /// contents, if there is a table.
     private let place: Int
     private let pairs: UnsafeRawBufferPointer?
-    /// The place of a count that came with the message, among the headers. It is left out.
+    /// The range in `pairs` of an `x-delivery-count` that the message already had. It is replaced.
     private let old: Range<Int>?
 
-    /// Nil if the bytes are no content header.
+    /// Nil if the bytes are not a content header.
     init?(_ header: UnsafeRawBufferPointer, _ count: UInt32) {
         self.header = header
         self.count = count
@@ -76,9 +77,13 @@ struct DeliveryCountHeader {
         return nil
     }
 
-    var byteCount: Int { header.count + (pairs == nil ? 4 : -(old?.count ?? 0)) + Self.pairBytes }
+    var byteCount: Int {
+        let addedLengthBytes = pairs == nil ? 4 : 0
+        let removedBytes = old?.count ?? 0
+        return header.count + addedLengthBytes - removedBytes + Self.pairBytes
+    }
 
-    /// Writes as many bytes as `byteCount` says.
+    /// Writes the new header, which is exactly `byteCount` bytes long.
     func write(to target: UnsafeMutableRawPointer) {
         guard let source = header.baseAddress else { return }
         var writer = ByteWriter(target, count: byteCount)

@@ -23,7 +23,7 @@ struct LeaderBalance {
         for queue in queues { counts[queue.leader, default: 0] += 1 }
         let queues = queues.sorted { $0.id < $1.id }
         var moves: [Move] = []
-        // The loop ends, because each move makes the sum of the squares smaller.
+        // The loop ends, because each move reduces the sum of the squares of the counts.
         while let move = next(queues, leaders, counts) {
             if let from = leaders.updateValue(move.to, forKey: move.id) { counts[from, default: 0] -= 1 }
             counts[move.to, default: 0] += 1

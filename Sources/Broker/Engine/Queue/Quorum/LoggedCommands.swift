@@ -1,9 +1,9 @@
-/// The commands of each node that a leader has put into its log in its present term.
+/// The commands of each node that a leader has put into its log in its current term.
 ///
-/// A node sends its commands again if no confirm comes for a while. If the disk is slow, they are still in the log then:
-/// copies would only make the disk slower.
+/// A node sends its commands again if no confirm comes for a while. If the disk is slow, the commands are in the log
+/// already, and appending them again would only slow the disk further.
 struct LoggedCommands {
-    /// Commands of one start of a node whose numbers follow each other.
+    /// Consecutive commands from one incarnation of a node.
     private struct Run {
         let incarnation: UInt64
         var numbers: Range<UInt64>
@@ -20,8 +20,8 @@ struct LoggedCommands {
         return run.numbers.lowerBound <= batch.first && batch.end <= run.numbers.upperBound
     }
 
-    /// A batch was put into the log. Behind a gap the commands before it no longer count: the queue applies nothing
-    /// behind a gap, and the node sends everything again from there on.
+    /// Records a batch that was put into the log. If it leaves a gap, the earlier commands are forgotten: the queue
+    /// applies nothing after a gap, and the node sends everything again from there on.
     mutating func add(_ batch: QuorumBatchHeader) {
         if let run = runs[batch.node], run.incarnation == batch.incarnation, run.numbers.lowerBound <= batch.first,
             batch.first <= run.numbers.upperBound

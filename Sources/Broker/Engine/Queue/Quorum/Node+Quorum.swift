@@ -15,7 +15,7 @@ extension Node {
     /// caught up: a part of the log of a deleted queue may be gone.
     func joinQuorumQueues() {
         guard storedGroups.isHeld else { return }
-        // The queues of a deleted vhost are deleted some ticks after it, and a part of their logs may be gone as well.
+        // The queues of a deleted vhost are deleted a few ticks after it, and a part of their logs may be gone as well.
         for queue in quorum.sorted where topology.virtualHosts[queue.queue.virtualHost.name] === queue.queue.virtualHost
         {
             join(queue)
@@ -25,8 +25,8 @@ extension Node {
         if cluster == nil { raiseIncarnation() }
     }
 
-    /// The number of a single node's start is the time, and the clock may have been set back since the last start. But
-    /// quorum queues ignore the commands of earlier starts.
+    /// A single node uses its start time as its incarnation, and the clock may have been set back since the last start.
+    /// Quorum queues ignore commands from earlier incarnations, so this raises it above all those in their logs.
     private func raiseIncarnation() {
         for member in quorum.sortedMembers { incarnation = max(incarnation, member.lastIncarnation(of: number) + 1) }
     }
@@ -35,8 +35,9 @@ extension Node {
         var stored = storedGroups.remove(QuorumMember.group(of: queue.queue.id))
         let isCluster = cluster != nil
         if storedGroups.isSalvaged {
-            // In a cluster this node may have been a member, and may have lost votes or entries: it must not go on with
-            // the rest. A node outside a cluster has promised nothing to other nodes, so it keeps what is left.
+            // In a cluster this node may have been a member, and may have lost votes or entries, so it must not
+            // continue with what remains. A node outside a cluster has promised nothing to other nodes, so it keeps
+            // what is left.
             guard !isCluster else { return lose(queue, "what it had written down is damaged or gone") }
             stored.salvage(beginning: queue.settings.beginning)
         }

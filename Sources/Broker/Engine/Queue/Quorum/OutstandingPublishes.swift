@@ -3,7 +3,7 @@ internal import DequeModule
 /// The publishes of a node's clients to one quorum queue that are neither confirmed nor refused yet, by the numbers of
 /// their commands.
 struct OutstandingPublishes {
-    /// Publishes of one channel whose command numbers and publish numbers both follow each other.
+    /// Publishes of one channel whose command numbers and publish numbers are both consecutive.
     struct Run {
         /// A channel, or a request of the control plane.
         let publisher: Origin
@@ -23,7 +23,7 @@ struct OutstandingPublishes {
 
     private var runs = Deque<Run>()
 
-    /// The number of publishes. Takes time in proportion to the runs.
+    /// The number of publishes. Takes time proportional to the number of runs.
     var count: Int { runs.reduce(0) { $0 + Int(clamping: $1.count) } }
 
     /// Adds a channel's publish; commands come in ascending order.

@@ -10,7 +10,7 @@ struct QuorumLease {
     /// How many `basic.get`s have been counted as use.
     private var gets: UInt64
     /// The log index that must be applied before it is certain that the queue is unused.
-    private var awaited: UInt64?
+    private var awaitedIndex: UInt64?
     /// If the deletion fails, it is tried again from this time on.
     private var retryAt = Instant(nanoseconds: 0)
 
@@ -35,30 +35,30 @@ struct QuorumLease {
         self.gets = gets
     }
 
-    /// Whether the queue has been unused for so many milliseconds.
+    /// Whether the queue has been unused for `lifetime` milliseconds.
     func isOver(_ lifetime: UInt64, _ now: Instant) -> Bool { now.milliseconds(since: lastUsed) >= lifetime }
 
     /// When to put an entry into the log, to find out whether the queue is still unused.
     func deadline(_ lifetime: UInt64) -> Instant { max(lastUsed.advanced(milliseconds: lifetime), retryAt) }
 
     /// Whether that entry is in the log and not applied yet. It cannot be lost while this member leads.
-    var isAsked: Bool { awaited != nil }
+    var isAsked: Bool { awaitedIndex != nil }
 
     /// An entry was put into the log, at this index or before; nil if none was.
     mutating func asked(upTo index: UInt64?, _ now: Instant) {
-        if let index { awaited = index }
+        if let index { awaitedIndex = index }
         retryAt = now.advanced(milliseconds: Limits.unusedRetryMilliseconds)
     }
 
     /// Whether the entry has been applied. Returns true only once.
     mutating func isAnswered(_ appliedIndex: UInt64) -> Bool {
-        guard let index = awaited, index <= appliedIndex else { return false }
-        awaited = nil
+        guard let index = awaitedIndex, index <= appliedIndex else { return false }
+        awaitedIndex = nil
         return true
     }
 
     /// The leader has changed: the entry in the log may be lost.
-    mutating func leaderChanged() { awaited = nil }
+    mutating func leaderChanged() { awaitedIndex = nil }
 }
 
 extension QuorumMember {
@@ -67,15 +67,15 @@ extension QuorumMember {
         machine.consumerCount > 0 ? nil : node.quorum.queue(queue)?.queue.limits.expires
     }
 
-    /// Whether the queue has been unused for too long. Only the leader can say so.
+    /// Whether the queue has been unused for too long. Only the leader can decide that.
     var isUnusedTooLong: Bool {
         guard let lifetime, replica.group.hasCaughtUpAsLeader else { return false }
         return lease.isOver(lifetime, node.now)
     }
 
     /// Puts an empty entry into the log when the queue has been unused for too long. Once the entry is applied, it is
-    /// certain whether a consumer has come.
-    func askWhetherUnused() {
+    /// certain whether a consumer has subscribed meanwhile.
+    func probeIfUnused() {
         guard let lifetime, lease.deadline(lifetime) <= node.now else { return }
         var isAsked = false
         if node.areLimitsFinal, !lease.isAsked {
@@ -87,7 +87,7 @@ extension QuorumMember {
     }
 
     /// Asks for the deletion of the queue if it is still unused after the entry was applied.
-    func endWhereUnused() {
+    func deleteIfUnused() {
         guard lease.isAnswered(replica.group.appliedIndex), isUnusedTooLong,
             let host = node.quorum.queue(queue)?.queue.virtualHost
         else { return }

@@ -3,25 +3,26 @@ internal import WarrenRaft
 
 /// How far the leader of a queue has handed over its dead letters.
 struct DeadLettering {
-    /// Dead letters are under way, or the node has no time for them now.
+    /// Whether dead letters are in flight, or the node has no budget for them now.
     fileprivate var isWaiting = false
     /// The last dead letter that has arrived, and the last one whose arrival was put into the log.
     fileprivate var arrived: UInt64 = 0
-    fileprivate var said: UInt64 = 0
-    /// The next dead letter finds no queue or no room: when to offer it again, in nanoseconds on the node's clock.
+    fileprivate var logged: UInt64 = 0
+    /// If the next dead letter had no target queue or the target was full, when to offer it again, in nanoseconds on
+    /// the node's clock.
     fileprivate(set) var retryAt: UInt64?
     /// The pause before that try, in milliseconds. It doubles while no dead letter arrives.
     fileprivate var pause: UInt64 = 0
-    /// How many dead letters are offered at once. It follows the room that their queues had last time.
+    /// How many dead letters are offered at once. It adapts to how many the target queues accepted last time.
     fileprivate var window = 1
     /// For dead letters that were offered and have not arrived everywhere, by number: the queues that have them.
     fileprivate var takenBy: [UInt64: Set<UInt64>] = [:]
 }
 
 /// A message that a quorum queue drops stays in its log until it has arrived where the dead-letter exchange sends it,
-/// or was refused there. The leader hands over some messages at a time, in commits of its node, and says in the log how
-/// far it has come. If the leader fails in between, the next leader hands over the rest, and may repeat messages that
-/// had arrived.
+/// or was refused there. The leader hands over a few messages at a time, in commits of its node, and records its
+/// progress in the log. If the leader fails in between, the next leader hands over the rest, and may repeat messages
+/// that had arrived.
 ///
 /// With the strategy `at-least-once` a dead letter also stays while no queue is bound for it, or while one of its queues
 /// is full, and the later ones wait behind it (RabbitMQ, "Quorum Queues": at-least-once dead-lettering). Only the target
@@ -30,11 +31,11 @@ extension QuorumMember {
     func handOverDeadLetters() {
         if let retryAt = deadLettering.retryAt, retryAt <= node.now.nanoseconds { deadLettering.retryAt = nil }
         guard !machine.deadLetters.isEmpty, replica.group.hasCaughtUpAsLeader else { return }
-        sayHowFar()
+        logProgress()
         guard !deadLettering.isWaiting, deadLettering.retryAt == nil, !waitingNumbers.isEmpty, areLimitsFinal
         else { return }
         deadLettering.isWaiting = true
-        // Not from within the group's flush: a dead letter may go into the log of this very queue.
+        // Do this after the group's flush, because a dead letter may go into the log of this very queue.
         let handOver = inThisTerm { (member, _: Void) in member.handOverSome() }
         node.later(
             .control { _ in
@@ -49,7 +50,8 @@ extension QuorumMember {
         return min(max(machine.deadLettersTaken, deadLettering.arrived) + 1, end)..<end
     }
 
-    /// Makes a callback that does nothing in a later term: each term begins again.
+    /// Wraps a callback so that it does nothing once the term has changed, because each term starts the handover
+    /// afresh.
     private func inThisTerm<Value>(_ work: @escaping (QuorumMember, Value) -> Void) -> (Value) -> Void {
         let term = replica.group.term
         return { [weak self] value in if let self, replica.group.term == term { work(self, value) } }
@@ -58,13 +60,13 @@ extension QuorumMember {
     private func handOverSome() {
         guard let quorum = node.quorum.queue(queue), !quorum.isDeleted, !node.isShuttingDown else { return }
         guard node.mayDeadLetter else {
-            let goOn = inThisTerm { (member, _: Void) in member.goOn() }
+            let resumeHandover = inThisTerm { (member, _: Void) in member.resumeHandover() }
             return node.whenMayDeadLetter { _ in
-                goOn(())
+                resumeHandover(())
                 return true
             }
         }
-        guard !waitingNumbers.isEmpty else { return goOn() }
+        guard !waitingNumbers.isEmpty else { return resumeHandover() }
         // The machine may still have earlier limits.
         if quorum.limits.keepsDeadLetters { offer(from: quorum) } else { commit(from: quorum) }
     }
@@ -95,19 +97,21 @@ extension QuorumMember {
         guard !transaction.publishes.isEmpty else { return haveArrived(upTo: last) }
         // Messages that may not have arrived are handed over again.
         let ended = inThisTerm { [last] (member, isWhole: Bool) in
-            if isWhole { member.haveArrived(upTo: last) } else { member.goOn() }
+            if isWhole { member.haveArrived(upTo: last) } else { member.resumeHandover() }
         }
         node.later(.endTransaction(TransactionEnd(committing: transaction, ended: ended)))
     }
 
     // MARK: At least once
 
-    /// Offers the next dead letters to the queues that do not have them yet, and goes on when all have answered.
+    /// Offers the next dead letters to the queues that do not have them yet, and continues when all have answered.
     private func offer(from quorum: QuorumQueue) {
         let first = waitingNumbers.lowerBound
-        // The first dead letter that is not offered, the first that must stay, and one more than the awaited answers.
+        // The first dead letter that has not been offered.
         var end = first
+        // The first dead letter that must stay in this queue.
         var refused = UInt64.max
+        // The outstanding answers, plus one until the loop has finished.
         var awaited = 1
         let answered = inThisTerm { (member, _: Void) in
             awaited -= 1
@@ -118,7 +122,8 @@ extension QuorumMember {
             let taken = deadLettering.takenBy[number]
             func lacks(_ queue: Queue) -> Bool { taken?.contains(queue.id) != true }
             let letter = deadLetter(number, of: quorum) { queues, bodyBytes in
-                queues.isEmpty || queues.contains { lacks($0) && $0.isKnownFull(forBodyBytes: bodyBytes) }
+                if queues.isEmpty { return true }
+                return queues.contains { lacks($0) && $0.isKnownFull(forBodyBytes: bodyBytes) }
             }
             if case .kept = letter {
                 refused = min(refused, number)
@@ -133,9 +138,9 @@ extension QuorumMember {
             deadLettering.takenBy[number] = taken ?? []
             publish.queues.removeAll { !lacks($0) }
             awaited += 1
-            let ended = inThisTerm { (member, takers: [Queue]) in
-                member.deadLettering.takenBy[number]?.formUnion(takers.map(\.id))
-                if takers.count < publish.queues.count { refused = min(refused, number) }
+            let ended = inThisTerm { (member, acceptingQueues: [Queue]) in
+                member.deadLettering.takenBy[number]?.formUnion(acceptingQueues.map(\.id))
+                if acceptingQueues.count < publish.queues.count { refused = min(refused, number) }
                 answered(())
             }
             node.offer(publish, completed: ended)
@@ -164,25 +169,25 @@ extension QuorumMember {
     private func haveArrived(upTo number: UInt64) {
         deadLettering.arrived = max(deadLettering.arrived, number)
         deadLettering.takenBy = deadLettering.takenBy.filter { $0.key > number }  // order-free: each by itself
-        goOn()
+        resumeHandover()
     }
 
-    private func goOn() {
+    private func resumeHandover() {
         deadLettering.isWaiting = false
         replica.wake()
     }
 
-    /// Puts into the log up to which number all dead letters have arrived. If the log refuses this now, it is tried
-    /// again.
-    private func sayHowFar() {
+    /// Records in the log the number up to which all dead letters have arrived. If the log refuses the entry now, it is
+    /// proposed again later.
+    private func logProgress() {
         let arrived = deadLettering.arrived
-        guard arrived > max(deadLettering.said, machine.deadLettersTaken) else { return }
+        guard arrived > max(deadLettering.logged, machine.deadLettersTaken) else { return }
         #if PLANTED_FAULTS
             if node.plantedFault == .forgetArrivedDeadLetters { return }
         #endif
         var batch = QuorumBatch.ofLeader()
         batch.deadLettersTaken(upTo: arrived)
-        if propose(batch.finish()) { deadLettering.said = arrived }
+        if propose(batch.finish()) { deadLettering.logged = arrived }
     }
 }
 
@@ -205,18 +210,19 @@ extension Node {
         let route = Route(
             key: letter.route.key, virtualHost: letter.route.virtualHost, exchange: letter.route.exchange,
             queues: letter.queues, dependsOnHeaders: false, version: topology.version, kind: .keptDeadLetter)
-        // One answer covers all queues of a publish, so only those here share one: they take the message together.
+        // A publish gets one answer for all its queues. Only local queues can share a publish, because they accept or
+        // refuse the message together.
         let local = letter.queues.filter(\.isLocal)
         let groups = (local.isEmpty ? [] : [local]) + letter.queues.filter { !$0.isLocal }.map { [$0] }
-        var takers: [Queue] = []
+        var acceptingQueues: [Queue] = []
         var awaited = groups.count
         for queues in groups {
             if let record = letter.message.record { store.memory.retain(record) }
             let outcome = place(Publish(message: letter.message, route: route, queues: queues), from: .control)
             awaitConfirm(from: queues, outcome) { failure in
-                if failure == nil { takers += queues }
+                if failure == nil { acceptingQueues += queues }
                 awaited -= 1
-                if awaited == 0 { completed(takers) }
+                if awaited == 0 { completed(acceptingQueues) }
             }
         }
         if let record = letter.message.record { store.release(record) }

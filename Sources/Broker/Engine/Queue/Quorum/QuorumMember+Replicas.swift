@@ -1,6 +1,6 @@
 internal import WarrenRaft
 
-/// Changes of a quorum queue's members (RabbitMQ, "Quorum Queues": managing replicas). Only for the leader.
+/// Changes of a quorum queue's members (RabbitMQ, "Quorum Queues": managing replicas). Only the leader can make them.
 extension QuorumMember {
     /// Why a change of the members was refused.
     enum Refusal: Error {

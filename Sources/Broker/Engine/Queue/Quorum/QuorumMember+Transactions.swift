@@ -1,8 +1,8 @@
 internal import WarrenRaft
 
 /// The queue keeps deliveries for a transaction until the transaction's node says whether it was committed. A node that
-/// has restarted does not know these deliveries, so the queue's leader asks it repeatedly until it has answered for
-/// all.
+/// has restarted does not know these deliveries, so the queue's leader asks it repeatedly until it has answered for all
+/// of them.
 extension QuorumMember {
     func askAboutTransactions() {
         guard replica.group.hasCaughtUpAsLeader, askAgainAt.map({ $0 <= node.now.nanoseconds }) ?? true else { return }

@@ -1,10 +1,14 @@
 internal import WarrenRaft
 
-/// This node's member of a quorum queue's group. It holds the queue's state, and on the leader it sends what follows
-/// from each entry: confirms, answers and deliveries.
+/// This node's member of a quorum queue's group. It holds the queue's state, and on the leader it sends the effects of
+/// each entry: confirms, answers and deliveries.
 final class QuorumMember: ReplicatedMachine {
-    /// The groups of queues have this bit; the metadata's group does not.
+    /// This bit is set in the ids of the queues' Raft groups, and not in that of the metadata group.
     private static let groupBit: UInt64 = 1 << 62
+    /// A snapshot is due when the log has grown to this many times the size of the queue's state.
+    private static let maxLogToStateRatio = 2
+    /// The messages are repacked when their batches take this many times the memory of the messages themselves.
+    private static let maxBatchToMessageRatio = 4
 
     static func group(of queue: UInt64) -> UInt64 { queue | groupBit }
     static func queue(of group: UInt64) -> UInt64 { group & ~groupBit }
@@ -16,18 +20,18 @@ final class QuorumMember: ReplicatedMachine {
     private(set) var replica: RaftReplica!  // set before it is used
     private(set) var machine: QuorumMachine
     private var effects = QuorumEffects()
-    /// Replies to other nodes that gather in a tick.
+    /// The replies to other nodes that have been collected during this tick.
     private var replies: [QuorumReply] = []
     /// Consumers that have asked for their deliveries again. They wait until this leader has applied everything that
     /// was committed before its term.
     private var resumes: [QuorumResume] = []
     /// Bytes of entries that were applied since the last snapshot.
     private var loggedBytes = 0
-    /// What nodes have sent in this term.
+    /// The commands that have been put into the log in this term.
     private var logged = LoggedCommands(term: 0)
     /// For each node, the last incarnation whose end was proposed in this term.
-    private var buried: [UInt32: UInt64] = [:]
-    private var buriedTerm: UInt64 = 0
+    private var endedIncarnations: [UInt32: UInt64] = [:]
+    private var endedIncarnationsTerm: UInt64 = 0
     /// The time of the last tick in the log, which drops everything that has expired by then.
     private var tickedUpTo: UInt64 = 0
     /// A tick that the log refused is tried again from this time on.
@@ -36,10 +40,10 @@ final class QuorumMember: ReplicatedMachine {
     private var catchingUp: [(node: UInt32, index: UInt64)] = []
     /// The limits that were last proposed in this term.
     private var proposedLimits: QuorumLimits?
-    private var limitedTerm: UInt64 = 0
-    /// When to look again whether the queue's limits are final, in the node's nanoseconds; nil if they were.
+    private var proposedLimitsTerm: UInt64 = 0
+    /// When to check again whether the queue's limits are final, in the node's nanoseconds; nil if they were.
     private var limitAgainAt: UInt64?
-    /// When to ask nodes again about the outcome of their transactions, in the node's nanoseconds; nil for at once.
+    /// When to ask nodes again about the outcome of their transactions, in the node's nanoseconds; nil to ask at once.
     var askAgainAt: UInt64?
     /// Dead letters on their way.
     var deadLettering = DeadLettering()
@@ -95,18 +99,19 @@ final class QuorumMember: ReplicatedMachine {
 
     // MARK: Commands
 
-    /// Takes a batch of a node's commands. A member that does not lead names the leader instead.
+    /// Accepts a batch of a node's commands. A follower redirects the node to the leader instead.
     func receive(_ batch: [UInt8], from origin: UInt32, incarnation: UInt64) {
         guard replica.isLeader else { return redirect(origin, incarnation) }
         guard let header = batch.withUnsafeBytes({ QuorumBatchHeader($0) }) else { return }
         if logged.term != replica.group.term { logged = LoggedCommands(term: replica.group.term) }
         let next = machine.nextNumber(of: header.node, incarnation: header.incarnation)
-        // The node gets its answers when the batch is applied. Only if that has happened, they may be lost.
+        // The node gets its answers when the batch is applied, so they can have been lost only if it has been applied
+        // already. Otherwise a batch that is in the log is ignored.
         let isApplied = header.end <= next ?? 1
         guard isApplied || !logged.contains(header) else { return }
         // The first batch after a node's restart ends the consumers from before it, as if their clients had returned
         // what they held. The delivery limit must not count a restart, so they end before that batch.
-        if next == nil, header.incarnation > 1 { bury(header.node, through: header.incarnation - 1) }
+        if next == nil, header.incarnation > 1 { endConsumers(on: header.node, through: header.incarnation - 1) }
         // If the log refuses the batch now, the node sends it again, because it gets no answer.
         if propose(batch) { logged.add(header) }
     }
@@ -117,7 +122,7 @@ final class QuorumMember: ReplicatedMachine {
         return write(batch)
     }
 
-    /// The queue must get other limits.
+    /// The queue's limits have changed, so the leader must put the new ones into the log.
     func limitsChanged() {
         lease.renew(node.now)
         if replica.isLeader { replica.wake() }
@@ -126,11 +131,11 @@ final class QuorumMember: ReplicatedMachine {
     /// Whether this node knows the queue's final limits and dead-letter target. An earlier leader may have known more.
     var areLimitsFinal: Bool { node.areLimitsFinal && machine.limits.metadataIndex <= metadataIndex }
 
-    /// The index of a single node also counts changes that a restart forgets, so it may fall.
+    /// The index of a single node also counts changes that a restart forgets, so it can decrease.
     private var metadataIndex: UInt64 { node.cluster == nil ? 0 : node.topology.index }
 
-    /// Puts the queue's limits into the log, if the log has other ones. While they are not final, only a batch that is
-    /// about to follow needs them, suspended.
+    /// Puts the queue's limits into the log if they differ from those in the log. Limits that are not final yet are
+    /// proposed only ahead of a batch, and are marked as suspended.
     private func proposeLimits(beforeBatch: Bool) {
         guard var wanted = node.quorum.queue(queue)?.limits else { return }
         limitAgainAt = nil
@@ -141,29 +146,28 @@ final class QuorumMember: ReplicatedMachine {
             wanted.isSuspended = true
             wanted.deadLetters = true
         }
-        // The machine ignores limits from metadata that is older than that of its own.
-        if limitedTerm != replica.group.term || proposedLimits?.metadataIndex ?? 0 < machine.limits.metadataIndex {
-            proposedLimits = nil
-        }
+        // The machine ignores limits that come from older metadata than its current limits.
+        let isProposalOutdated = proposedLimits?.metadataIndex ?? 0 < machine.limits.metadataIndex
+        if proposedLimitsTerm != replica.group.term || isProposalOutdated { proposedLimits = nil }
         let logged = proposedLimits ?? machine.limits
         // Entries of an earlier leader that are not applied yet may have other limits.
         let isUncertain = beforeBatch && proposedLimits == nil && !replica.group.hasCaughtUpAsLeader
         wanted.metadataIndex = logged.metadataIndex
         guard wanted != logged || isUncertain else { return }
         wanted.metadataIndex = metadataIndex
-        // The batch carries no time: messages that have expired since the last batch must meet the new limits.
+        // The batch carries no time, so that the new limits apply to messages that have expired since the last batch.
         var batch = QuorumBatch.ofLeader()
         batch.limit(wanted)
         // If the log refuses them now, they are tried again at the next event.
         guard (try? replica.propose(batch.finish())) != nil else { return }
-        limitedTerm = replica.group.term
+        proposedLimitsTerm = replica.group.term
         proposedLimits = wanted
     }
 
     private func write(_ batch: [UInt8]) -> Bool {
         var batch = batch
         guard QuorumBatch.stampTime(node.wallMilliseconds, in: &batch) else { return false }
-        let isTaken = (try? replica.propose(batch)) != nil
+        let isAccepted = (try? replica.propose(batch)) != nil
         #if PLANTED_FAULTS
             if node.plantedFault == .answerFromLog, let header = batch.withUnsafeBytes({ QuorumBatchHeader($0) }),
                 header.node > 0
@@ -172,7 +176,7 @@ final class QuorumMember: ReplicatedMachine {
                 sendReplies()
             }
         #endif
-        return isTaken
+        return isAccepted
     }
 
     private func redirect(_ origin: UInt32, _ incarnation: UInt64) {
@@ -182,7 +186,7 @@ final class QuorumMember: ReplicatedMachine {
         sendReplies()
     }
 
-    /// Sends a consumer the deliveries again that it holds, because some may have been lost.
+    /// Resends the deliveries that a consumer holds, because some may have been lost.
     func resume(_ resume: QuorumResume) {
         guard replica.isLeader else { return redirect(resume.node, resume.incarnation) }
         resumes.append(resume)
@@ -201,7 +205,7 @@ final class QuorumMember: ReplicatedMachine {
             return
         }
         proposeLimits(beforeBatch: false)
-        buryTheDead()
+        endConsumersOfFailedNodes()
         replica.promoteLearners()
         noteWhoHasCaughtUp()
         if let expiry = machine.nextExpiry, expiry <= node.wallMilliseconds, tickedUpTo < expiry,
@@ -216,14 +220,15 @@ final class QuorumMember: ReplicatedMachine {
             }
         }
         askAboutTransactions()
-        askWhetherUnused()
-        goOnResuming()
+        probeIfUnused()
+        processResumes()
         emit()
         handOverDeadLetters()
     }
 
-    /// Ends, through the log, the consumers of nodes that are down, and those of earlier starts of nodes that are up.
-    private func buryTheDead() {
+    /// Ends, through the log, the consumers of nodes that are down, and those of earlier incarnations of nodes that are
+    /// up.
+    private func endConsumersOfFailedNodes() {
         for origin in machine.origins where !origin.consumers.isEmpty {
             var last = origin.incarnation
             if origin.node == node.number {
@@ -232,26 +237,26 @@ final class QuorumMember: ReplicatedMachine {
                 guard let incarnation = node.replicas.incarnation(of: origin.node), last < incarnation else { continue }
                 last = incarnation - 1
             }
-            bury(origin.node, through: last)
+            endConsumers(on: origin.node, through: last)
         }
     }
 
     /// Ends, through the log, the consumers of an incarnation of a node and of those before, unless that was proposed
     /// in this term.
-    private func bury(_ origin: UInt32, through last: UInt64) {
-        if buriedTerm != replica.group.term {
-            buriedTerm = replica.group.term
-            buried = [:]
+    private func endConsumers(on origin: UInt32, through last: UInt64) {
+        if endedIncarnationsTerm != replica.group.term {
+            endedIncarnationsTerm = replica.group.term
+            endedIncarnations = [:]
         }
-        guard buried[origin] ?? 0 < last else { return }
+        guard endedIncarnations[origin] ?? 0 < last else { return }
         var batch = QuorumBatch.ofLeader()
         batch.nodeDown(origin, incarnation: last)
-        if propose(batch.finish()) { buried[origin] = last }
+        if propose(batch.finish()) { endedIncarnations[origin] = last }
     }
 
     /// A node is up again. If it goes down once more, its consumers must be ended again.
     func peerUp(_ peer: UInt32) {
-        buried[peer] = nil
+        endedIncarnations[peer] = nil
         askAgainAt = nil
         catchingUp.removeAll { $0.node == peer }
         if replica.isLeader { catchingUp.append((peer, replica.group.commitIndex)) }
@@ -261,13 +266,13 @@ final class QuorumMember: ReplicatedMachine {
     private func noteWhoHasCaughtUp() {
         guard !catchingUp.isEmpty else { return }
         catchingUp.removeAll { node, index in
-            let isThere = replica.group.hasReplicated(index, to: node)
-            if isThere { self.node.noteCaughtUp(node, of: self) }
-            return isThere
+            let hasCaughtUp = replica.group.hasReplicated(index, to: node)
+            if hasCaughtUp { self.node.noteCaughtUp(node, of: self) }
+            return hasCaughtUp
         }
     }
 
-    private func goOnResuming() {
+    private func processResumes() {
         guard !resumes.isEmpty, replica.group.hasCaughtUpAsLeader else { return }
         let waiting = resumes
         resumes.removeAll()
@@ -301,7 +306,7 @@ final class QuorumMember: ReplicatedMachine {
 
     func applied() {
         emit()
-        endWhereUnused()
+        deleteIfUnused()
         guard replica.isLeader else { return }
         // An earlier leader may have put other limits into the log.
         var wanted = node.quorum.queue(queue)?.limits
@@ -317,12 +322,12 @@ final class QuorumMember: ReplicatedMachine {
         lease.leaderChanged()
         node.quorum.queue(queue)?.leaderChanged()
         node.noteLeader(of: self)
-        if replica.isLeader { sayWhoLeads() }
+        if replica.isLeader { announceLeadership() }
     }
 
     /// Tells the other nodes that use the queue that this member leads now. A node without a member would not notice,
     /// and its consumers would wait for deliveries that were lost with the change.
-    private func sayWhoLeads() {
+    private func announceLeadership() {
         for origin in machine.origins where origin.node != node.number {
             tell(origin.node, origin.incarnation) { $0.redirect(to: node.number) }
         }
@@ -348,20 +353,22 @@ final class QuorumMember: ReplicatedMachine {
     }
 
     func isLogTooLong(_ group: borrowing RaftGroup) -> Bool {
-        (loggedBytes > max(spareBytes, (node.alarms.isMemoryShort ? 1 : 2) * machine.liveBytes) || isWasteful)
-            && group.appliedIndex > group.snapshot.position.index
+        let logToStateRatio = node.alarms.isMemoryShort ? 1 : Self.maxLogToStateRatio
+        let allowedBytes = max(spareBytes, logToStateRatio * machine.liveBytes)
+        guard loggedBytes > allowedBytes || isWasteful else { return false }
+        return group.appliedIndex > group.snapshot.position.index
     }
 
-    /// Memory that the log, or messages that are gone, may take without a snapshot. An idle queue keeps it, so it must
-    /// be little while publishers wait for memory.
+    /// How many bytes the log, or removed messages, may occupy before a snapshot is due. An idle queue holds on to this
+    /// memory, so the allowance is small while publishers wait for memory.
     private var spareBytes: Int {
         node.alarms.isMemoryShort ? Limits.snapshotPieceBytes : node.configuration.quorumLogBytes
     }
-    /// Whether few messages keep the memory of many: a batch stays as long as one of its messages does. Only for queues
-    /// that can be packed in one tick.
+    /// Whether a few messages keep much memory alive, because a batch stays as long as any of its messages does. True
+    /// only for queues that are small enough to be repacked in one tick.
     private var isWasteful: Bool {
         machine.messageBytes < Limits.rewritingPendingBytes
-            && machine.batches.heldBytes > 4 * machine.messageBytes + spareBytes
+            && machine.batches.heldBytes > Self.maxBatchToMessageRatio * machine.messageBytes + spareBytes
     }
 
     var entriesKept: UInt64 { Limits.quorumEntriesKept }
@@ -401,7 +408,7 @@ final class QuorumMember: ReplicatedMachine {
 
     // MARK: Effects
 
-    /// Sends what the applied entries ask for, if this member leads. Followers drop it.
+    /// Sends the effects of the applied entries if this member leads. Followers discard them.
     private func emit() {
         guard !effects.isEmpty else { return }
         defer { effects.removeAll() }
@@ -442,19 +449,19 @@ final class QuorumMember: ReplicatedMachine {
     }
 
     /// Sends a reply to a node: to this node at once, to others together with the other replies of this tick.
-    func tell(_ origin: UInt32, _ incarnation: UInt64, _ say: (inout QuorumReply) -> Void) {
+    func tell(_ origin: UInt32, _ incarnation: UInt64, _ write: (inout QuorumReply) -> Void) {
         if origin == node.number {
             var reply = QuorumReply(to: origin, incarnation: incarnation)
-            say(&reply)
+            write(&reply)
             guard incarnation == node.incarnation else { return }
             reply.bytes.withUnsafeBytes { _ = node.quorum.queue(queue)?.receive($0, from: origin) }
             return
         }
         if let place = replies.firstIndex(where: { $0.node == origin && $0.incarnation == incarnation }) {
-            say(&replies[place])
+            write(&replies[place])
         } else {
             replies.append(QuorumReply(to: origin, incarnation: incarnation))
-            say(&replies[replies.count - 1])
+            write(&replies[replies.count - 1])
         }
     }
 

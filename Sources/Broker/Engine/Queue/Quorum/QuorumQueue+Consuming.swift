@@ -39,7 +39,8 @@ extension QuorumQueue {
         ask(QuorumRequest(kind: .count, origin: origin)) { $0.deleteIf(unused: false, empty: false) }
     }
 
-    /// What the member here knows, which may be a moment old; without a member, what was last reported.
+    /// The counts that the local member knows, which may be slightly out of date. Without a local member, the counts
+    /// last reported.
     var counts: (messages: Int, consumers: Int) {
         guard let member else { return (readyCount, queue.consumers.count) }
         return (member.machine.readyCount, member.machine.consumerCount)
@@ -111,7 +112,7 @@ extension QuorumQueue {
             readyCount = Int(clamping: value)
             node.answer(
                 request.origin, .declared(queue: queue.name, messages: readyCount, consumers: counts.consumers))
-        // The leader took this node for dead and forgot the answer. Asking again changes nothing.
+        // The leader considered this node down and forgot the answer. Asking again changes nothing.
         case (.count, .forgotten): askForCount(request.origin)
         case (.purge, .purged):
             readyCount = 0
@@ -128,11 +129,11 @@ extension QuorumQueue {
         case (.get(let subscription, _), .empty):
             // An empty queue creates no pseudo-consumer, so `isAttached` stays as it is.
             readyCount = 0
-            giveEarlyBack(subscription)
+            requeueEarlyDeliveries(subscription)
             if case .control = request.origin { end(subscription.id) }
             node.answer(request.origin, .empty)
         case (.get(let subscription, let isAutomaticAck), .forgotten):
-            // The leader took this node for dead and requeued the channel's messages: `get` starts again.
+            // The leader considered this node down and requeued the channel's messages: `get` starts again.
             if subscriptions[subscription.id] === subscription { reattach(subscription) }
             if let answer = get(isAutomaticAck: isAutomaticAck, request.origin) { node.answer(request.origin, answer) }
         case (.attach(let subscription), .attached):
@@ -151,8 +152,8 @@ extension QuorumQueue {
             }
             node.answer(request.origin, .failed(node.exclusiveUse(queue)))
         case (.prepare(let preparation), _):
-            // "forgotten": the leader took this node for dead, so some of the deliveries may have gone back to the
-            // queue.
+            // If the answer is `forgotten`, the leader considered this node down, so some of the deliveries may have
+            // gone back to the queue.
             preparation.answered(isWhole: answer == .prepared && value == 0, in: node)
         case (.attach(let subscription), _): reattach(subscription, origin: request.origin)
         case (_, _):
@@ -171,15 +172,15 @@ extension QuorumQueue {
         if subscription.consumer == nil { getters[subscription.owner] = nil }
     }
 
-    /// The leader took this node for dead, requeued a consumer's deliveries and forgot the consumer: subscribes it
-    /// again.
+    /// Subscribes a consumer again after the leader has considered this node down, requeued the consumer's deliveries
+    /// and forgotten the consumer.
     func reattach(_ lost: QuorumSubscription, origin: Origin = .node) {
         var origin = origin
         // If a client still waits for the first subscription, the new one answers it.
-        let isOfLost = { (request: QuorumRequest) in
+        let attachesLost = { (request: QuorumRequest) in
             if case .attach(let other) = request.kind { other === lost } else { false }
         }
-        if let place = requests.firstIndex(where: { isOfLost($0.request) }) {
+        if let place = requests.firstIndex(where: { attachesLost($0.request) }) {
             origin = requests.remove(at: place).request.origin
             forgetSent()
         }
@@ -209,7 +210,7 @@ extension QuorumQueue {
             return answerGet(subscription, sequence, count, message)
         }
         guard !consumer.isCancelled else {
-            // The queue takes it back, as it does with everything that has not reached the client.
+            // The queue requeues it, like every delivery that has not reached the client.
             subscription.received = sequence
             return
         }
@@ -228,9 +229,11 @@ extension QuorumQueue {
     }
 
     /// The leader holds deliveries back until they are asked for.
-    func thereIsMore(for subscription: QuorumSubscription) {
+    func leaderHoldsMore(for subscription: QuorumSubscription) {
         subscription.isFull = true
-        if subscription.consumer == nil || (subscription.isStarted && subscription.pending.isEmpty) {
+        let isForGets = subscription.consumer == nil
+        let isWaitingForDeliveries = subscription.isStarted && subscription.pending.isEmpty
+        if isForGets || isWaitingForDeliveries {
             subscription.isFull = false
             resume(subscription)
         }
@@ -263,7 +266,7 @@ extension QuorumQueue {
     }
 
     /// Requeues early deliveries that no request waits for any more.
-    private func giveEarlyBack(_ subscription: QuorumSubscription) {
+    private func requeueEarlyDeliveries(_ subscription: QuorumSubscription) {
         guard !subscription.early.isEmpty, !isGetting(subscription) else { return }
         let sequences = subscription.early.keys.sorted()
         subscription.early = [:]

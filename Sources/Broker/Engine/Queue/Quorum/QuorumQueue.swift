@@ -2,14 +2,14 @@ internal import DequeModule
 internal import WarrenAMQP
 internal import WarrenJournal
 
-/// A node's stand-in for a quorum queue. It sends what this node's clients ask for to the queue's leader, as a stream
-/// of numbered commands, and hands the leader's answers and deliveries to the clients.
+/// A node's proxy for a quorum queue. It sends what this node's clients ask for to the queue's leader, as a stream of
+/// numbered commands, and hands the leader's answers and deliveries to the clients.
 ///
 /// A command stays here until the leader says that it is applied. After a change of leaders all remaining commands are
 /// sent again, and consumers ask for deliveries that they may have missed. The log skips commands that it has applied
-/// already, so a failover neither loses nor doubles a message.
+/// already, so a failover neither loses nor duplicates a message.
 final class QuorumQueue {
-    /// A batch on its way.
+    /// A batch that has been sent and may have to be sent again.
     private struct Sent {
         let first: UInt64
         let last: UInt64
@@ -37,14 +37,14 @@ final class QuorumQueue {
     private var target = QuorumTarget()
     private var isBusy = false
     /// When the next timer for this queue fires.
-    private var watchedFor: Instant?
-    /// Settlements that wait, because the next ones may join them in one command.
+    private var timerDeadline: Instant?
+    /// Settlements that are held back, so that the following ones can be merged into the same command.
     private var settling: (consumer: UInt64, how: QuorumSettlement, sequences: ClosedRange<UInt64>)?
 
     // Publishes, commits and requests that wait for the leader.
     private var publishes = OutstandingPublishes()
     var commits = Deque<(number: UInt64, end: any CommitWaiter)>()
-    /// By ascending numbers.
+    /// Sorted by command number.
     var requests = Deque<(number: UInt64, request: QuorumRequest)>()
     var subscriptions: [UInt64: QuorumSubscription] = [:]
     /// The pseudo-consumers that hold the `basic.get` deliveries of a channel, or of one request of the control plane.
@@ -122,7 +122,7 @@ final class QuorumQueue {
         sendAgain()
     }
 
-    /// Sends the commands that have gathered.
+    /// Sends the commands that have been collected.
     private func sendBatch() {
         guard let whole = batch.take() else { return }
         let bytes = whole.finish()
@@ -131,34 +131,35 @@ final class QuorumQueue {
         node.quorum.backlogChanged(by: bytes.count)
         if target.node == nil { target.choose(member?.leader, or: candidates) }
         // If older batches are due, `flush` sends all of them soon, in order.
-        let goesAgain = retryAt.map { $0 <= node.now } ?? false
-        if let node = target.node, !goesAgain, target.isKnown || sent.count == 1 { hand(bytes, to: node) }
+        let isRetryDue = retryAt.map { $0 <= node.now } ?? false
+        if let node = target.node, !isRetryDue, target.isKnown || sent.count == 1 { transmit(bytes, to: node) }
         if retryAt == nil { retryLater() }
     }
 
     private func retryLater() {
         // If commands wait and no leader is known, the next node is asked soon.
         let isUrgent = target.node == nil && !sent.isEmpty
-        retryAt = node.now.advanced(milliseconds: isUrgent ? Limits.quorumLeaderlessMilliseconds : patience)
+        let delay = isUrgent ? Limits.quorumLeaderlessMilliseconds : answerTimeoutMilliseconds
+        retryAt = node.now.advanced(milliseconds: delay)
         watch()
     }
 
-    /// How long an answer of the leader may take, in milliseconds.
-    private var patience: UInt64 {
+    /// How long to wait for the leader's answer, in milliseconds.
+    private var answerTimeoutMilliseconds: UInt64 {
         Limits.quorumRetryMilliseconds + UInt64(sentBytes / Limits.quorumRetryBytes)
     }
 
     private func watch() {
-        guard let retryAt, watchedFor.map({ retryAt < $0 }) ?? true else { return }
-        watchedFor = retryAt
+        guard let retryAt, timerDeadline.map({ retryAt < $0 }) ?? true else { return }
+        timerDeadline = retryAt
         node.timers.insert(Timer(deadline: retryAt, target: .quorumQueue(queue.id)))
     }
 
     /// A timer of this queue has fired.
     func timeIsDue() {
         // A timer that an earlier one has replaced fires too.
-        guard let due = watchedFor, due <= node.now else { return }
-        watchedFor = nil
+        guard let due = timerDeadline, due <= node.now else { return }
+        timerDeadline = nil
         guard let retryAt else { return }
         if retryAt <= node.now { noteBusy() } else { watch() }
     }
@@ -169,7 +170,7 @@ final class QuorumQueue {
         return settings.members.filter(up.contains) + up.filter { !settings.members.contains($0) }
     }
 
-    private func hand(_ bytes: [UInt8], to leader: UInt32) {
+    private func transmit(_ bytes: [UInt8], to leader: UInt32) {
         if leader == node.number {
             member?.receive(bytes, from: leader, incarnation: node.incarnation)
         } else {
@@ -184,7 +185,7 @@ final class QuorumQueue {
         target.askAgain(member?.leader, or: candidates)
         retryLater()
         guard let node = target.node else { return }
-        for batch in target.isKnown ? sent[...] : sent.prefix(1) { hand(batch.bytes, to: node) }
+        for batch in target.isKnown ? sent[...] : sent.prefix(1) { transmit(batch.bytes, to: node) }
         guard hasConsumerBehind else { return }
         for (_, subscription) in subscriptions.sorted(by: { $0.key < $1.key }) where subscription.mustResume {
             resume(subscription)
@@ -217,18 +218,18 @@ final class QuorumQueue {
 
     /// The member here has learned of another leader, or has lost its leader.
     func leaderChanged() {
-        // Also if commands go to this leader already: it has not been asked for missing deliveries.
+        // Do this even if commands already go to this leader, because it has not been asked for missing deliveries.
         leads(member?.leader)
     }
 
     private func leads(_ leader: UInt32?) {
         target.leads(leader)
-        if leader != nil { beginAgain() }
+        if leader != nil { resendEverything() }
     }
 
-    private func beginAgain() {
-        // Deliveries from the old leader may have been lost with it, also the first ones of a consumer that still waits
-        // for its answer.
+    private func resendEverything() {
+        // Deliveries from the old leader may have been lost with it, including the first ones of a consumer that still
+        // waits for its answer.
         // order-free: each by itself
         for subscription in subscriptions.values where subscription.isAttached || subscription.consumer != nil {
             subscription.isBehind = true
@@ -247,8 +248,9 @@ final class QuorumQueue {
     /// A node cannot be reached any more.
     func peerDown(_ peer: UInt32) {
         if target.node == peer { target.leads(nil) }
-        // Without a member here no event names the next leader, and the lost node may have led unnoticed.
-        if member == nil { beginAgain() }
+        // Without a local member, no event announces the next leader, and the lost node may have been the leader
+        // without this node knowing.
+        if member == nil { resendEverything() }
     }
 
     /// A node can be reached again; what was on its way to it may have been lost with the link. If it leads, it may have
@@ -256,7 +258,7 @@ final class QuorumQueue {
     func peerUp(_ peer: UInt32) {
         if target.node == nil { target.choose(member?.leader, or: candidates) }
         if target.node == peer, target.isKnown { return leads(peer) }
-        if target.node == peer || member == nil { beginAgain() }
+        if target.node == peer || member == nil { resendEverything() }
     }
 
     // MARK: Answers
@@ -277,7 +279,7 @@ final class QuorumQueue {
                 noteBusy()
             case .gone(let id): if let lost = subscriptions[id] { reattach(lost) }
             case .resumed(let id): subscriptions[id]?.isBehind = false
-            case .more(let id): if let subscription = subscriptions[id] { thereIsMore(for: subscription) }
+            case .more(let id): if let subscription = subscriptions[id] { leaderHoldsMore(for: subscription) }
             case .inDoubt(let name): node.rollForward.outbox(for: .queue(queue.id), in: node).ask(about: name)
             case .redirect(let node): redirected(to: node, by: leader)
             case .answer(let number, let answer, let value, let second): answered(number, answer, value, second)
@@ -304,8 +306,9 @@ final class QuorumQueue {
     private func confirm(upTo number: UInt64) {
         guard number > confirmed, number < next else { return }
         confirmed = number
-        // The leader answers. It does not take again what its log has, so an early retry costs only the link. A retry
-        // that is due stays due: consumers may wait for it, and each confirm would put it off again.
+        // The leader is answering. It ignores commands that are in its log already, so an early retry costs only
+        // bandwidth. A retry that is due is not postponed: consumers may be waiting for it, and each confirm would
+        // delay it again.
         if retryAt.map({ $0 > node.now }) ?? true {
             retryAt = sent.isEmpty ? nil : node.now.advanced(milliseconds: Limits.quorumRetryMilliseconds)
             watch()
@@ -350,8 +353,8 @@ final class QuorumQueue {
         sentBytes > (node.quorum.isBackedUp ? Limits.quorumQueueShareBytes : Limits.quorumQueueBacklogBytes)
     }
 
-    /// Sends a message to the leader. `number` is that of the channel's publish in confirm mode: the leader's answer
-    /// settles it.
+    /// Sends a message to the leader. If the channel is in confirm mode, `number` is the publish's sequence number,
+    /// which the leader's answer confirms or refuses.
     func publish(
         _ record: RecordPosition, _ message: PublishedMessage, from channel: Channel?, number: UInt64?,
         kind: PublishKind
@@ -425,7 +428,8 @@ final class QuorumQueue {
         batch = nil
         settling = nil
         retryAt = nil
-        // Cleared first: a client that is told below may end its channel, which must not send anything to this queue.
+        // Cleared first: a client that is notified below may end its channel, which must not send anything to this
+        // queue.
         subscriptions = [:]
         getters = [:]
         // The waiting publishes count as confirmed, as in a classic queue: their messages were deleted, not lost.

@@ -1,14 +1,14 @@
 /// The quorum queues of a node: a `QuorumQueue` for each queue, and the members on this node.
 final class QuorumQueues {
     private var queues: [UInt64: QuorumQueue] = [:]
-    /// Changes only when a member comes or goes.
+    /// The members on this node, by queue id. Adding or removing one counts as `activity`.
     private var members: [UInt64: QuorumMember] = [:] { didSet { activity &+= 1 } }
     /// Queues with commands to hand over, in the order in which they got them.
     private var busy: [QuorumQueue] = []
     /// The consumers of each channel, which end with it.
     private var consumers: [ChannelReference: [UInt64: QuorumQueue]] = [:]
     private var lastConsumer: UInt64 = 0
-    /// Grows with every entry that a member applies, with every snapshot, and when members come or go.
+    /// Grows with every entry that a member applies, with every snapshot, and when a member is added or removed.
     var activity: UInt64 = 0
     /// Bytes of commands that no leader has applied yet.
     private var backlog = 0
@@ -40,7 +40,7 @@ final class QuorumQueues {
         for subscription in queue.subscriptions.values { forget(subscription.id, of: subscription.owner) }
     }
 
-    /// This node is no member of the queue's group any more.
+    /// This node is no longer a member of the queue's group.
     func removeMember(_ id: UInt64) { members[id] = nil }
 
     /// Memory of the members here and of commands on their way to leaders. It is measured again only after something
@@ -60,7 +60,7 @@ final class QuorumQueues {
 
     func noteBusy(_ queue: QuorumQueue) { busy.append(queue) }
 
-    /// Sends the commands that have gathered.
+    /// Sends the commands that have been collected.
     func flush() {
         guard !busy.isEmpty else { return }
         let turn = busy

@@ -1,6 +1,6 @@
 internal import WarrenBasics
 
-/// What the leader of a quorum queue tells a node, in one frame. Sizes are in octets.
+/// What the leader of a quorum queue tells a node, in one frame. Sizes are in bytes.
 ///
 ///     the frame                       the node's incarnation 8, items
 ///     every item                      kind 1
@@ -29,7 +29,7 @@ struct QuorumReply {
 
     /// All commands up to the number are applied.
     mutating func confirmed(_ number: UInt64) { write(.confirmed, number) }
-    /// A publish was not taken.
+    /// A publish was refused.
     mutating func refused(_ number: UInt64) { write(.refused, number) }
     /// Commands are missing from this one on.
     mutating func gap(_ number: UInt64) { write(.gap, number) }
@@ -135,10 +135,10 @@ struct QuorumReplyReader {
 
 /// Asks the leader to send a consumer's deliveries again.
 ///
-///     0   node             4 octets
-///     4   incarnation      8 octets
-///     12  consumer         8 octets
-///     20  after            8 octets   the last sequence that the consumer received
+///     0   node             4 bytes
+///     4   incarnation      8 bytes
+///     12  consumer         8 bytes
+///     20  after            8 bytes    the last sequence that the consumer received
 struct QuorumResume {
     let node: UInt32
     let incarnation: UInt64

@@ -9,8 +9,8 @@ struct QuorumSettings {
     var beginning: Membership
     /// The limits in the declaration.
     let limits: QuorumLimits
-    /// The limits that the log begins with. Earlier versions took a negative delivery limit for 0, and their logs must
-    /// still make the same queue. The leader then puts the right limits into the log.
+    /// The limits that the log begins with. Earlier versions treated a negative delivery limit as 0, and replaying
+    /// their logs must still produce the same queue. The leader then puts the right limits into the log.
     let firstLimits: QuorumLimits
 
     static let type = "quorum"
@@ -19,7 +19,7 @@ struct QuorumSettings {
     static let leaderLocator = "x-queue-leader-locator"
     static let deadLetterStrategy = "x-dead-letter-strategy"
     static let atLeastOnce = "at-least-once"
-    /// The number of members if the declaration does not say it (RabbitMQ: `quorum_cluster_size`).
+    /// The number of members if the declaration does not specify it (RabbitMQ: `quorum_cluster_size`).
     static let defaultGroupSize = 3
 
     init(_ definition: QueueDefinition, _ limits: QueueLimits, deadLetters: DeadLetterTarget?) {
@@ -36,7 +36,10 @@ struct QuorumSettings {
         arguments[groupSize]?.integer.map { Int(clamping: $0) } ?? defaultGroupSize
     }
 
-    /// Refuses invalid values of the arguments that only quorum queues have.
+    /// Validates the arguments that only quorum queues have.
+    ///
+    /// - Throws: `PRECONDITION_FAILED`, with RabbitMQ's text, if the group size, the leader locator or the dead-letter
+    ///   strategy is invalid.
     static func check(_ reader: ArgumentReader) throws(ProtocolException) {
         if try reader.count(groupSize) == 0 { throw reader.invalid(groupSize, "{value_zero,0}") }
         if let locator = reader.arguments[leaderLocator], !["client-local", "balanced"].contains(locator.text ?? "") {
@@ -47,7 +50,9 @@ struct QuorumSettings {
         }
     }
 
-    /// Refuses the properties that a quorum queue cannot have.
+    /// Validates the properties of a quorum queue.
+    ///
+    /// - Throws: `PRECONDITION_FAILED`, with RabbitMQ's text, if the queue is exclusive, non-durable or auto-delete.
     static func check(_ definition: QueueDefinition, queue: String, virtualHost: String) throws(ProtocolException) {
         let refused = [
             ("exclusive-owner", definition.exclusiveOwner != nil), ("non-durable", !definition.isDurable),
@@ -61,7 +66,7 @@ struct QuorumSettings {
 }
 
 extension QuorumLimits {
-    /// The limits of a declaration and a policy. `limits` has combined their length and their TTL already.
+    /// The limits of a declaration and a policy. Their length limits and TTLs have already been merged into `limits`.
     init(_ definition: QueueDefinition, _ limits: QueueLimits, policy: Policy?, deadLetters: DeadLetterTarget?) {
         // A negative number means no limit (RabbitMQ 4, "Quorum Queues": poison message handling).
         let declared = definition.arguments[QuorumSettings.deliveryLimit]?.integer.flatMap { $0 < 0 ? nil : $0 }

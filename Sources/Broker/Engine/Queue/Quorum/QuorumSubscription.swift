@@ -28,7 +28,7 @@ final class QuorumSubscription {
     var isBehind = false
     /// Whether to ask for missing deliveries. A consumer that the queue has not confirmed is not in the queue yet.
     var mustResume: Bool { isBehind && isAttached }
-    /// More deliveries came than may wait here. The rest is asked for when there is room.
+    /// More deliveries arrived than can be buffered here. The rest are requested when there is room.
     var isFull = false
     /// For `basic.get`, by sequence: the request that gets the delivery, how many ready messages are left, and whether
     /// it is acknowledged automatically.
@@ -44,7 +44,8 @@ final class QuorumSubscription {
     }
 
     var hasRoom: Bool {
-        pending.isEmpty || (pending.count < Limits.quorumPending && pendingBytes < Limits.quorumPendingBytes)
+        if pending.isEmpty { return true }
+        return pending.count < Limits.quorumPending && pendingBytes < Limits.quorumPendingBytes
     }
 
     func hold(_ sequence: UInt64, _ count: UInt32, _ message: UnsafeRawBufferPointer) {
@@ -52,7 +53,7 @@ final class QuorumSubscription {
         pendingBytes += message.count
     }
 
-    /// The sequence of the last delivery that went on to the client.
+    /// The sequence of the last delivery that was passed on to the client.
     var delivered: UInt64 { pending.first.map { $0.sequence - 1 } ?? received }
 
     func dropPending() {

@@ -2,12 +2,12 @@
 /// other.
 struct QuorumTarget {
     private(set) var node: UInt32?
-    /// Whether the node is known to lead. A node that is not gets only the first batch.
+    /// Whether the node is known to lead. Until that is known, it is sent only the first batch.
     private(set) var isKnown = false
     /// Commands have been sent again since the node last answered.
     private var isAnswerDue = false
     /// The candidate to ask next while no leader is known.
-    private var asked = 0
+    private var nextCandidate = 0
 
     /// Chooses a node.
     ///
@@ -19,8 +19,8 @@ struct QuorumTarget {
         isKnown = leader != nil
         if let leader { return node = leader }
         let candidates = candidates()
-        if !candidates.isEmpty { node = candidates[asked % candidates.count] }
-        asked += 1
+        if !candidates.isEmpty { node = candidates[nextCandidate % candidates.count] }
+        nextCandidate += 1
     }
 
     /// All waiting commands are about to be sent again: chooses another node if this one has not answered.

@@ -40,8 +40,9 @@ extension Channel {
         return relay.home
     }
 
-    /// The channel ends while a settlement of many deliveries is under way. Tells queues on other nodes and quorum queues
-    /// the rest of it now: they would requeue those messages. For queues here `Returning` carries it out.
+    /// The channel is closing while a settlement of multiple deliveries is under way. Forwards the rest of it now to
+    /// queues on other nodes and to quorum queues, which would otherwise requeue those messages. `Returning` completes
+    /// it for local queues.
     func settleDecidedOnOtherNodes() {
         guard let decided = unacked.decided else { return }
         _ = unacked.update(after: 0, limit: .max) { delivery, queue in

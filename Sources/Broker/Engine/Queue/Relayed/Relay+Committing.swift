@@ -25,8 +25,8 @@ extension Relay {
         return true
     }
 
-    /// Commits what was settled outside the client's own transactions.
-    func commitLoose() {
+    /// Commits the settlements that were sent outside the client's own transactions.
+    func commitPendingSettlements() {
         mayBeUncommitted = false
         for channel in channels.values.sorted(by: { $0.number < $1.number })
         where channel.isUncommitted && !channel.isClosing {
@@ -49,8 +49,8 @@ extension Relay {
 
     // MARK: Ended clients
 
-    /// The client's channel has ended, but its commit still has to settle deliveries of this home. Ends the consumers
-    /// and returns the relay's channel, which stays open until `letGo`. Nil if there is none.
+    /// The client's channel has closed, but its commit still has to settle deliveries from this home. Cancels the
+    /// consumers and returns the relay's channel, which stays open until `letGo`. Nil if there is none.
     func keep(_ client: ChannelReference) -> RelayChannel? {
         guard let channel = known(client), !channel.isClosing else { return nil }
         channel.isKept = true

@@ -31,7 +31,7 @@ extension Relay {
         let exception = ProtocolException(close.replyCode, close.replyText)
         let client = connection
         lost()
-        // The code `connectionForced` means that the home stops. Any other code is an error of the client.
+        // The code `connectionForced` means that the home is stopping. Any other code is an error caused by the client.
         if exception.code != .connectionForced { client?.fail(exception) }
     }
 
@@ -40,7 +40,7 @@ extension Relay {
     ) throws(ClusterFrame.Failure) {
         guard let id = MethodID(payload: payload) else { throw .malformed }
         if let content = channel.content {
-            // Only the end of the channel may cut off a message.
+            // Only the closing of the channel may interrupt a message.
             guard id == ChannelClose.id || id == ChannelCloseOK.id else { throw .malformed }
             content.assembly.abandon(in: node)
             channel.content = nil
@@ -68,7 +68,7 @@ extension Relay {
                 let client = channel.client.flatMap(node.channel)
             else { return }
             // The leader of a mirrored queue has changed. The consumer moves when this node's metadata names the new
-            // leader. If the lead has come back to this home, that may have happened already.
+            // leader. If this home has become the leader again, that may have happened already.
             guard !consumer.queue.keeps(consumer) else {
                 return relays.attachLater(to: consumer.queue, after: homeIndex)
             }
@@ -115,7 +115,7 @@ extension Relay {
     }
 
     /// The home no longer leads a queue that it was asked about, or is about to delete it. The request goes to the
-    /// present leader as soon as this node knows it.
+    /// current leader as soon as this node knows it.
     private func moved(
         _ payload: UnsafeRawBufferPointer, on channel: RelayChannel
     ) throws(ClusterFrame.Failure) {
@@ -127,7 +127,7 @@ extension Relay {
         }
         guard let question = channel.question else { return }
         guard let request = question.request else {
-            // The home has refused the message that the question is about.
+            // The home has refused the message that this node published.
             return answer(channel, .failed(.noQueue(question.queue.name, question.queue.virtualHost.name)))
         }
         channel.question = nil

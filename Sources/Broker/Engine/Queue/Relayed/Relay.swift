@@ -2,11 +2,11 @@ internal import DequeModule
 internal import WarrenAMQP
 internal import WarrenBasics
 
-/// Gives a client the use of queues on one other node, their home. It is the AMQP client of an ordinary connection
-/// there, whose bytes travel in frames of the link (see `RelayEnd`).
+/// Lets a client use the queues on one other node, their home. It is the AMQP client of an ordinary connection there,
+/// whose bytes travel in frames of the link (see `RelayEnd`).
 ///
-/// Each client connection has a relay of its own for each home, opened on first use, so that a slow client blocks no
-/// other client: the home may send more only when the client's socket has taken what came before.
+/// Each client connection has a relay of its own for each home, opened on first use, so that a slow client does not
+/// block other clients. The home may send more only after the client's socket has accepted the earlier bytes.
 final class Relay {
     /// A delivery that the client's channel has not taken yet.
     struct Delivery {
@@ -27,26 +27,27 @@ final class Relay {
     var outbox = RelayOutbox()
     /// The first part of a frame that is not complete yet.
     private var inbox: [UInt8] = []
-    /// Whether `inbox` begins with the end of a consumer, which the client must not see before its last deliveries.
+    /// Whether `inbox` begins with a frame that ends a consumer, which the client must not see before its last
+    /// deliveries.
     private var isHeldUp = false
-    /// Answers from the home that wait until this node has applied the metadata up to `earlyIndex`. Only the node's own
-    /// transactions need this: if another node leads a mirrored queue by now, this node must know it before it takes
-    /// the home's answer for a success.
-    private var early: [UInt8] = []
-    private var earlyIndex: UInt64 = 0
+    /// Answers from the home that wait until this node has applied the metadata up to `deferredIndex`. Only the node's
+    /// own transactions need this: if another node leads a mirrored queue by now, this node must know it before it
+    /// treats the home's answer as a success.
+    private var deferredBytes: [UInt8] = []
+    private var deferredIndex: UInt64 = 0
     /// The metadata index that the home had applied when it sent the latest bytes.
     private(set) var homeIndex: UInt64 = 0
-    /// By their numbers on the relay.
+    /// The relay's channels, by channel number.
     private(set) var channels: [UInt16: RelayChannel] = [:]
     private var byClient: [ChannelReference: RelayChannel] = [:]
     private var notices: RelayChannel?
     private var deliveries = Deque<Delivery>()
     /// The metadata index that the home must have applied before it reads what is sent.
     private var neededIndex: UInt64 = 0
-    private var isNoted = false
-    /// A channel may have something uncommitted.
+    private var isSendScheduled = false
+    /// Whether any channel may have uncommitted publishes or settlements.
     var mayBeUncommitted = false
-    /// The client may not publish until the relay has room again.
+    /// Whether the client's publishes are paused until the relay has room again.
     private var isHoldingReader = false
     /// The client's connection has ended. The home still carries out what was sent before.
     private(set) var isClosing = false
@@ -112,7 +113,7 @@ final class Relay {
 
     /// The client's channel has ended: closes the relay's channel, so that the home requeues its deliveries.
     func end(_ client: ChannelReference) {
-        // A commit closes the channel that it keeps.
+        // If a commit has kept the channel open, that commit closes it.
         guard let channel = byClient[client], !channel.isKept else { return }
         byClient[client] = nil
         close(channel)
@@ -142,7 +143,7 @@ final class Relay {
         guard !gone.isEmpty else { return }
         deliveries.removeAll { $0.channel === channel }
         for delivery in gone { node.store.release(delivery.entry.record) }
-        // The home needs room to finish, even if no client is left.
+        // The home needs more window to finish sending, even if the client is gone.
         if !isOver, deliveries.isEmpty { resume() }
     }
 
@@ -167,20 +168,20 @@ final class Relay {
         noteSending()
     }
 
-    /// What is sent from here on refers to this queue: the home must know the queue before it reads that.
+    /// Makes the home wait until it knows this queue before it reads the frames that follow.
     func needs(_ queue: Queue) { if !queue.isForReplies { needs(queue.mirroring?.index ?? queue.id) } }
     func needs(_ index: UInt64) { neededIndex = max(neededIndex, index) }
 
     func noteSending() {
-        guard !isNoted else { return }
-        isNoted = true
+        guard !isSendScheduled else { return }
+        isSendScheduled = true
         relays.noteSending(number)
     }
 
     /// Sends as much as the home has room for.
     func send() {
-        isNoted = false
-        if mayBeUncommitted { commitLoose() }
+        isSendScheduled = false
+        if mayBeUncommitted { commitPendingSettlements() }
         while window.sendable > 0, !outbox.isEmpty {
             let bytes = outbox.dequeue(min(window.sendable, Limits.relayPieceBytes), in: node) { [self] in
                 node.later(
@@ -197,20 +198,20 @@ final class Relay {
                 $0 += bytes
             }
         }
-        // Tells the home that the client is gone, behind all that the client has sent. While the home reads no
-        // publishes, it would not find out, and keep the deliveries. With transactions it must read on: they may
-        // settle these deliveries.
+        // An empty window tells the home that the client is gone, after everything that the client has sent. A home
+        // that has paused reading publishes would not find out otherwise, and would keep the deliveries. With
+        // transactions the home must read on, because they may settle these deliveries.
         // order-free: whether there is any
         if isClosing, outbox.isEmpty, !channels.values.contains(where: \.isTransactional) {
             relays.member.write(.relayWindow, number, to: home) { $0.appendNumber(UInt64(0)) }
         }
         if let transactions, !isBackedUp { transactions.hasRoom() }
         if isHoldingReader, waitingBytes < Limits.relayWaitingBytes / 2, channels.count < Limits.relayChannels {
-            letRead()
+            resumeReading()
         }
     }
 
-    private func letRead() {
+    private func resumeReading() {
         guard !node.alarms.isShort else { return }
         isHoldingReader = false
         connection?.memoryIsFree()
@@ -240,9 +241,9 @@ final class Relay {
             let bytes = reader.rest
             guard window.received(bytes.count) else { throw .malformed }
             homeIndex = max(homeIndex, index)
-            guard transactions == nil || early.isEmpty && index <= node.topology.index else {
-                early += bytes
-                earlyIndex = max(earlyIndex, index)
+            guard transactions == nil || canReadAnswers(sentAt: index) else {
+                deferredBytes += bytes
+                deferredIndex = max(deferredIndex, index)
                 return relays.waitForMetadata(number)
             }
             try receive(bytes)
@@ -258,17 +259,20 @@ final class Relay {
         }
     }
 
-    /// Reads the bytes that have waited until this node knew as much of the metadata as the home.
+    /// Whether this node has applied the metadata up to `index`, and no earlier answers are waiting.
+    private func canReadAnswers(sentAt index: UInt64) -> Bool { deferredBytes.isEmpty && index <= node.topology.index }
+
+    /// Reads the bytes that have waited for this node's metadata to catch up with the home's.
     func feed() {
-        guard !early.isEmpty, !isOver else { return }
-        guard earlyIndex <= node.topology.index else { return relays.waitForMetadata(number) }
-        let bytes = early
-        early = []
-        goOn(with: bytes)
+        guard !deferredBytes.isEmpty, !isOver else { return }
+        guard deferredIndex <= node.topology.index else { return relays.waitForMetadata(number) }
+        let bytes = deferredBytes
+        deferredBytes = []
+        receiveDeferred(bytes)
     }
 
     /// Handles bytes that had to wait.
-    private func goOn(with bytes: [UInt8]) {
+    private func receiveDeferred(_ bytes: [UInt8]) {
         do throws(ClusterFrame.Failure) {
             try bytes.withUnsafeBufferPointer { bytes throws(ClusterFrame.Failure) in
                 try receive(UnsafeRawBufferPointer(bytes))
@@ -279,26 +283,26 @@ final class Relay {
     }
 
     private func receive(_ bytes: UnsafeRawBufferPointer) throws(ClusterFrame.Failure) {
-        var whole = inbox
+        var buffer = inbox
         inbox = []
         let used: Int
-        if whole.isEmpty {
+        if buffer.isEmpty {
             used = try receiveFrames(bytes)
-            whole += bytes.dropFirst(used)
+            buffer += bytes.dropFirst(used)
         } else {
-            whole += bytes
-            used = try whole.withUnsafeBufferPointer { bytes throws(ClusterFrame.Failure) in
+            buffer += bytes
+            used = try buffer.withUnsafeBufferPointer { bytes throws(ClusterFrame.Failure) in
                 try receiveFrames(UnsafeRawBufferPointer(bytes))
             }
-            whole.removeFirst(used)
+            buffer.removeFirst(used)
         }
         guard !isOver else { return }
-        inbox = whole
+        inbox = buffer
         window.consume(used)
         if !deliver() { grant() }
     }
 
-    /// Handles the complete frames, up to one that must wait; returns how many bytes they have.
+    /// Handles the complete frames, up to one that must wait; returns the number of bytes consumed.
     private func receiveFrames(_ bytes: UnsafeRawBufferPointer) throws(ClusterFrame.Failure) -> Int {
         isHeldUp = false
         var used = 0
@@ -311,7 +315,8 @@ final class Relay {
                 throw .malformed
             }
             guard let frame else { break }
-            // What the consumer was sent comes first: with automatic acks the home counts it as acknowledged.
+            // Pending deliveries must reach the client first: with automatic acks, the home already counts them as
+            // acknowledged.
             if frame.endsConsumer, deliver() {
                 isHeldUp = true
                 break
@@ -331,17 +336,17 @@ final class Relay {
 
     func arrived(_ delivery: Delivery) { deliveries.append(delivery) }
 
-    /// Delivers as much as the client's channels have room for; returns whether deliveries are left. If the home is gone,
-    /// consumers with automatic acks get everything now, and the home requeues what is for the others.
+    /// Delivers as much as the client's channels have room for; returns whether deliveries are left. If the home is
+    /// gone, consumers with automatic acks get everything now, and the home requeues the deliveries of the other
+    /// consumers.
     @discardableResult
     func deliver() -> Bool {
         while let next = deliveries.first {
             guard let client = next.channel.client.flatMap(node.channel), client.phase == .open,
                 !client.connection.isCloseAsked, !next.consumer.isCancelled,
-                // A message that counts as acknowledged goes on also if its queue has moved or is deleted: no node has
-                // it any more.
-                next.consumer.isAutomaticAck
-                    || !isHomeGone && !next.consumer.queue.isDeleted && next.consumer.queue.relayed?.home == home
+                // A message that counts as acknowledged is delivered even if its queue has moved or is deleted, because
+                // no other node has it any more.
+                next.consumer.isAutomaticAck || isQueueStillAtHome(of: next.consumer)
             else {
                 deliveries.removeFirst()
                 giveBack(next.entry, on: next.channel, isAutomaticAck: next.consumer.isAutomaticAck)
@@ -362,15 +367,22 @@ final class Relay {
         return false
     }
 
+    /// Whether the home is reachable and still holds the consumer's queue.
+    @inline(__always)
+    private func isQueueStillAtHome(of consumer: Consumer) -> Bool {
+        !isHomeGone && !consumer.queue.isDeleted && consumer.queue.relayed?.home == home
+    }
+
     /// The client's connection has room again, or nothing waits for it any more.
     func resume() {
         guard !deliver() else { return }
-        // Also without deliveries: they may have gone with their channel, and the home waits for room.
+        // Grant more window even if there were no deliveries: they may have been dropped with their channel, and the
+        // home is waiting.
         guard isHeldUp else { return grant() }
-        // Not now: the frames that were held up end consumers, and the caller may be going through them.
+        // Handle the held-up frames later. They end consumers, and the caller may be iterating over the consumers.
         node.later(
             .control { [self] _ in
-                if isHeldUp, !isOver { goOn(with: []) }
+                if isHeldUp, !isOver { receiveDeferred([]) }
                 return true
             })
     }
@@ -408,10 +420,10 @@ final class Relay {
     func lost() {
         guard !isHomeGone else { return }
         isHomeGone = true
-        // Consumers with automatic acks first get what has arrived, also behind a frame that was held up: the home has
-        // counted it as acknowledged.
+        // Consumers with automatic acks first get what has arrived, even after a frame that was held up, because the
+        // home has counted it as acknowledged.
         deliver()
-        if isHeldUp { goOn(with: []) }
+        if isHeldUp { receiveDeferred([]) }
         isOver = true
         relays.forget(self)
         connection?.relays[home] = nil
@@ -439,7 +451,7 @@ final class Relay {
         }
         // Publishes without a confirm are counted as dropped. Transactions are sent again.
         if transactions == nil { node.statistics.messages.dropUnroutable &+= UInt64(max(0, unsent)) }
-        if isHoldingReader { letRead() }
+        if isHoldingReader { resumeReading() }
     }
 
     private func nack(_ numbers: [UInt64], on client: Channel) {
@@ -450,7 +462,7 @@ final class Relay {
 }
 
 extension ParsedFrame {
-    /// Whether the frame tells the end of a consumer, or of a channel with its consumers.
+    /// Whether the frame ends a consumer, or a channel with its consumers.
     fileprivate var endsConsumer: Bool {
         guard type == .method, let id = MethodID(payload: payload) else { return false }
         return id == BasicCancelOK.id || id == BasicCancel.id || id == ChannelClose.id

@@ -60,7 +60,7 @@ final class RelayChannel {
     var content: Content?
     /// The outbox whose transactions the channel carries, if it carries the node's own.
     weak var transactions: TransactionOutbox?
-    /// The client's channel has ended, and a commit of it still has settlements to send.
+    /// The client's channel has ended, but its commit still has settlements to send.
     var isKept = false
     /// Closed here; the home has not confirmed it yet.
     var isClosing = false

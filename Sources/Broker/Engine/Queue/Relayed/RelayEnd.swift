@@ -17,9 +17,10 @@ final class RelayEnd: Transport {
     private var neededIndex: UInt64 = 0
     private var isFeeding = false
     private var isWaiting = false
-    /// The connection left `inbox` because it did not want to read. Otherwise a part of a frame is left.
+    /// Whether the connection left bytes in `inbox` because it has paused reading. Otherwise any bytes left are an
+    /// incomplete frame.
     private var hasStopped = false
-    private var isNoted = false
+    private var isSendScheduled = false
     private var isFull = false
 
     init(number: UInt64, peer: UInt32, connection: Connection, in relays: Relays) {
@@ -46,7 +47,8 @@ final class RelayEnd: Transport {
             guard let count = frame.payload.firstNumber, window.granted(Int(clamping: count)) else {
                 throw .malformed
             }
-            // What the client has settled must not go back, and is settled in turn: behind the publishes before it.
+            // An empty window means that the client is gone. Deliveries that it has settled must not be requeued, and
+            // its settlements are read in order, after the publishes before them.
             if count == 0 { connection.isClientGone = connection.heldBackBytes == 0 && !hasUnreadSettlement }
             noteSending()
         case .relayClosed:
@@ -106,14 +108,14 @@ final class RelayEnd: Transport {
     }
 
     private func noteSending() {
-        guard !isNoted else { return }
-        isNoted = true
+        guard !isSendScheduled else { return }
+        isSendScheduled = true
         relays.noteSending(number)
     }
 
     /// Sends as much as the other end has room for.
     func send() {
-        isNoted = false
+        isSendScheduled = false
         while window.sendable > 0, !outbox.isEmpty {
             let bytes = outbox.dequeue(min(window.sendable, Limits.relayPieceBytes), in: relays.node, ready: {})
             window.sent(bytes.count)

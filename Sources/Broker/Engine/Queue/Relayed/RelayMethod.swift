@@ -3,10 +3,10 @@ internal import WarrenAMQP
 /// A publish on a relay. It is like `basic.publish`, but names the queues, because the node of the client has already
 /// routed it. No client may send it.
 ///
-///     0   class, method    4 octets
-///     4   kind             2 octets   `PublishKind`
-///     6   size of the key  2 octets
-///     8   the key as `MessageRecord` has it, then the ids of the queues, 8 octets each
+///     0   class, method    4 bytes
+///     4   kind             2 bytes    `PublishKind`
+///     6   size of the key  2 bytes
+///     8   the key as `MessageRecord` has it, then the ids of the queues, 8 bytes each
 enum RelayPublish {
     static let id = MethodID(classID: 60, methodID: 0xFF01)
 
@@ -42,14 +42,14 @@ enum RelayPublish {
 /// Ends a transaction on a relay that carries the transactions of the node that opened it: all publishes since the last
 /// mark belong to this transaction. No client may send it.
 ///
-///     0   class, method    4 octets
-///     4   transaction      8 octets
-///     12  is repeated      1 octet
+///     0   class, method    4 bytes
+///     4   transaction      8 bytes
+///     12  is repeated      1 byte
 struct RelayMark: MethodPayload {
     static let id = MethodID(classID: 60, methodID: 0xFF02)
 
     let transaction: UInt64
-    /// Whether a home may have had the transaction before, delivered its messages, and lost it in a crash.
+    /// Whether a home may have received the transaction before, delivered its messages, and lost it in a crash.
     let isRepeated: Bool
 
     init(transaction: UInt64, isRepeated: Bool) {
@@ -68,10 +68,10 @@ struct RelayMark: MethodPayload {
     }
 }
 
-/// Answers a request about a queue that another node leads by now, or that is about to be deleted. Only the end of a
-/// relay sends it.
+/// Answers a request about a queue that another node leads by now, or that is about to be deleted. Only the home's end
+/// of a relay sends it.
 ///
-///     0   class, method    4 octets
+///     0   class, method    4 bytes
 ///     4   consumer tag     short string   of the consumer that the request would have started; else empty
 struct RelayMoved: MethodPayload {
     static let id = MethodID(classID: 60, methodID: 0xFF03)

@@ -23,7 +23,7 @@ struct RelayOutbox: ~Copyable {
     }
 
     private var items = Deque<Item>()
-    /// Frames that are being sent: the first `stagedUsed` bytes are gone.
+    /// Frames that are being sent: the first `stagedUsed` bytes have been sent.
     private var staged: [UInt8] = []
     private var stagedUsed = 0
     private var contentBytes = 0
@@ -32,9 +32,10 @@ struct RelayOutbox: ~Copyable {
     /// A chunk of a body is being read back.
     private var isFetching = false
 
-    private static let overhead = 256
+    /// The estimated bytes that a message takes besides its body.
+    private static let overheadBytes = 256
 
-    /// About how many bytes wait.
+    /// The approximate number of bytes waiting to be sent.
     var byteCount: Int { contentBytes + idBytes + frameBytes + staged.count - stagedUsed }
     /// Memory of the frames and of the ids of queues, without the messages that still wait.
     var residentBytes: Int { idBytes + frameBytes + staged.count }
@@ -61,7 +62,7 @@ struct RelayOutbox: ~Copyable {
         kind: PublishKind = .ordinary
     ) {
         let content = Content(record: record, channel: channel, queues: queues, kind: kind)
-        contentBytes += bodyBytes + Self.overhead
+        contentBytes += bodyBytes + Self.overheadBytes
         idBytes += content.idBytes
         items.append(.content(content))
     }
@@ -92,7 +93,7 @@ struct RelayOutbox: ~Copyable {
             let isDone = stage(&content, in: node, ready: ready)
             if isDone {
                 let shape = node.store.shape(of: content.record)
-                contentBytes -= shape.bodyBytes + Self.overhead
+                contentBytes -= shape.bodyBytes + Self.overheadBytes
                 idBytes -= content.idBytes
                 node.store.release(content.record)
                 items.removeFirst()

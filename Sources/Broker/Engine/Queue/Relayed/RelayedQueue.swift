@@ -48,8 +48,11 @@ final class RelayedQueue {
 
     func isBackedUp(for connection: Connection) -> Bool { connection.relays[home]?.mustWait() ?? false }
 
-    /// Sends a message once for some queues of this home. `number` is that of the channel's publish in confirm mode: the
-    /// home's answer settles it. Without a channel the node itself publishes.
+    /// Sends one copy of a message for several queues on this home.
+    ///
+    /// - Parameters:
+    ///   - channel: The publishing channel; nil if the node itself publishes.
+    ///   - number: The publish's sequence number in confirm mode. The home's answer confirms or refuses it.
     func publish(
         _ record: RecordPosition, _ message: PublishedMessage, to queues: [Queue], from channel: Channel?,
         number: UInt64?, kind: PublishKind
@@ -80,7 +83,7 @@ final class RelayedQueue {
 
     /// Publishes a message of the node itself. It gets a channel of its own, so that the one confirm is its answer.
     private func publish(_ record: RecordPosition, _ message: PublishedMessage, to queues: [Queue], kind: PublishKind) {
-        // A home that does not confirm must not use up the numbers of channels.
+        // A home that does not confirm must not exhaust the channel numbers.
         guard let relay = relays?.relay(ofControlIn: queue.virtualHost.name, to: home),
             relay.channels.count < Limits.relayChannels
         else { return }
@@ -90,7 +93,7 @@ final class RelayedQueue {
         send(record, message, to: queues, on: inner, of: relay, kind: kind)
     }
 
-    /// Sends a message whose fate this node does not learn; see `Publisher.notice`.
+    /// Sends a message without asking for a confirm; see `Publisher.notice`.
     func notify(_ record: RecordPosition, _ message: PublishedMessage, to queues: [Queue]) {
         guard let relay = relays?.relay(ofControlIn: queue.virtualHost.name, to: home),
             relay.channels.count < Limits.relayChannels
@@ -148,7 +151,7 @@ final class RelayedQueue {
         relay.send(BasicCancel(consumerTag: consumer.tag), on: inner)
     }
 
-    /// Whether the home will tell that a consumer has ended. It does so behind the consumer's last deliveries.
+    /// Whether the home will report the end of a consumer. It does so after the consumer's last deliveries.
     func willTellEnd(of consumer: Consumer) -> Bool {
         known(consumer.channel)?.1.consumers[consumer.tag] === consumer
     }
@@ -184,7 +187,7 @@ final class RelayedQueue {
             client = node.channel(reference)
             // The client's channel has ended.
             guard let client, client.phase == .open else { return .done }
-            // The queue has moved on, and the node that sent this request does not know it yet.
+            // The queue has moved to another node, and the node that sent this request does not know it yet.
             guard !client.connection.isRelay else { return .moved }
         }
         let relay =
@@ -221,8 +224,8 @@ final class RelayedQueue {
         return nil
     }
 
-    /// Whether a mirror can lead the queue in place of its home. Requests wait for that if the home has gone only a
-    /// short time ago (RabbitMQ, `rabbit_amqqueue:with`: it asks again until a mirror has taken over).
+    /// Whether a mirror can lead the queue in place of its home. Requests wait for that if the home went down only
+    /// recently (RabbitMQ, `rabbit_amqqueue:with`: it asks again until a mirror has taken over).
     private var hasSuccessor: Bool {
         guard let mirrors = node.cluster?.mirrors, let mirroring = queue.mirroring else { return false }
         let now = node.now.nanoseconds
@@ -230,7 +233,7 @@ final class RelayedQueue {
         return !mirrors.isDown(home, at: before) && mirrors.successor(in: mirroring, of: queue) != nil
     }
 
-    /// Carries a request out again at the present leader, once this node has applied the metadata up to an index.
+    /// Retries a request at the current leader, once this node has applied the metadata up to an index.
     func askAgain(_ request: Request, from origin: Origin, after index: UInt64 = 0) {
         // The home has deleted the queue. Another queue may have the name by now.
         if queue.isDeleted, case .deleteQueue = request { return node.answer(origin, .removed(messages: 0)) }

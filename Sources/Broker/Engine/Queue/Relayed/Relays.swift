@@ -21,8 +21,8 @@ final class Relays {
     private var seenIndex: UInt64 = 0
     /// The relays for requests of the control plane, by home and virtual host.
     private var forControl = NameTable<UInt64>()
-    /// Mirrored queues whose consumers and requests here must go to the leader again, with the metadata index that this
-    /// node must have applied before, and when to try.
+    /// The mirrored queues whose local consumers and requests must be sent to the leader again, each with the metadata
+    /// index that this node must apply first. `attachAt` is the time of the next attempt.
     private var unattended: [UInt64: UInt64] = [:]
     private(set) var attachAt: UInt64?
 
@@ -130,7 +130,7 @@ final class Relays {
 
     func waitForMetadata(_ number: UInt64) { waiting.append(number) }
 
-    /// The metadata may have grown.
+    /// Resumes the relays that were waiting for newer metadata.
     func metadataAdvanced() {
         guard seenIndex != node.topology.index else { return }
         seenIndex = node.topology.index
@@ -144,9 +144,9 @@ final class Relays {
 
     // MARK: Consumers
 
-    /// The leader of a mirrored queue has lost consumers or requests of this node's clients, or has refused them: a node
-    /// that is up again serves no client before its metadata has caught up. They go to the leader again after a pause. If
-    /// the leader has changed, `index` says which metadata names the next one.
+    /// The leader of a mirrored queue has lost consumers or requests of this node's clients, or has refused them: a
+    /// node that is up again serves no client before its metadata has caught up. They are sent to the leader again
+    /// after a pause. If the leader has changed, `index` is the metadata index that names the new one.
     func attachLater(to queue: Queue, after index: UInt64 = 0) {
         unattended[queue.id] = max(index, unattended[queue.id] ?? 0)
         attachAt = attachAt ?? node.now.nanoseconds + Limits.mirrorReviewNanoseconds

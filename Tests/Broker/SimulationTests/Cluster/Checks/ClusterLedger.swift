@@ -333,11 +333,12 @@ final class ClusterLedger {
         case .rejectPublishDLX: return message.state != .promised && !message.isTransactional && mayBeFull(for: copy)
         case .dropHead:
             let behind = others(beside: copy).count { other in
-                let isEarlier =
-                    other.message.promisedAt ?? .max < message.sentAt
-                    || other.message.publisher == message.publisher && other.message.number < message.number
+                let wasConfirmedEarlier = other.message.promisedAt ?? .max < message.sentAt
+                let wasPublishedEarlier =
+                    other.message.publisher == message.publisher && other.message.number < message.number
+                guard wasConfirmedEarlier || wasPublishedEarlier else { return true }
                 // A quorum queue does not put a message that comes back into its old position.
-                return !isEarlier || queue.isQuorum && other.deliveries + unseenReturns(to: queue.name) > 0
+                return queue.isQuorum && other.deliveries + unseenReturns(to: queue.name) > 0
             }
             return behind >= limit
         }
@@ -355,8 +356,8 @@ final class ClusterLedger {
     /// The other messages that may have been in a queue at the same time as this one.
     private func others(beside copy: ClusterCopy) -> [ClusterCopy] {
         (copies[copy.queue] ?? []).filter { other in
-            other !== copy && other.message.state != .held && other.message.state != .abandoned
-                && (other.isDeadLetter || other.goneSince ?? .max >= copy.message.sentAt)
+            guard other !== copy, other.message.state != .held, other.message.state != .abandoned else { return false }
+            return other.isDeadLetter || other.goneSince ?? .max >= copy.message.sentAt
         }
     }
 

@@ -49,7 +49,10 @@ struct ClusterQueue {
     static let maxPriority: UInt8 = 3
 
     /// Whether a publish may be refused for lack of room.
-    var mayRefuse: Bool { lengthMax != nil && overflow != .dropHead || deadLetterRoute == .byPolicy }
+    var mayRefuse: Bool {
+        let refusesByArguments = lengthMax != nil && overflow != .dropHead
+        return refusesByArguments || deadLetterRoute == .byPolicy
+    }
 
     var arguments: FieldTable {
         var arguments = FieldTable()

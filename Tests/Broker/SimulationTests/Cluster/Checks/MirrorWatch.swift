@@ -78,8 +78,9 @@ final class MirrorWatch {
             leader.flatMap({ lost[Pair(node: $0, other: home.node)] }) ?? 0 < time
         else { return false }
         return world.nodes.allSatisfy { other in
-            other === mirror || other.number == leader || !other.isRunning
-                || (hears(other, mirror, since: time) && hears(mirror, other, since: time))
+            let isExempt = other === mirror || other.number == leader || !other.isRunning
+            if isExempt { return true }
+            return hears(other, mirror, since: time) && hears(mirror, other, since: time)
         }
     }
 

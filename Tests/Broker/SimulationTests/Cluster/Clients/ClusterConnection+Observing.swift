@@ -157,7 +157,10 @@ extension ClusterConnection {
             world.ledger.mayHaveReturned(consumer.queue)
         case (.commit(let transaction), .txCommitOK):
             world.statistics.commits += 1
-            for message in transaction.messages { (message.state, message.promisedAt) = (.promised, world.time) }
+            for message in transaction.messages {
+                message.state = .promised
+                message.promisedAt = world.time
+            }
             for ack in transaction.acks { world.ledger.isCertain(ack, isCommitted: true) }
         case (.rollback(let transaction), .txRollbackOK):
             world.statistics.rollbacks += 1

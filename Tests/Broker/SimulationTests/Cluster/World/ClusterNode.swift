@@ -56,8 +56,9 @@ final class ClusterNode: ClusterTransport {
 
     func diskDelay() -> UInt64 {
         if number <= world.weather.laggards { return world.random.nanoseconds(upToMicroseconds: 40_000) }
-        return world.random.nanoseconds(
-            upToMicroseconds: isDiskSlow ? 300_000 : world.random.chance(3) ? 40_000 : world.weather.syncMicroseconds)
+        if isDiskSlow { return world.random.nanoseconds(upToMicroseconds: 300_000) }
+        let isOutlier = world.random.chance(3)
+        return world.random.nanoseconds(upToMicroseconds: isOutlier ? 40_000 : world.weather.syncMicroseconds)
     }
 
     // MARK: Lives

@@ -212,7 +212,9 @@ extension ClusterWorld {
     /// Whether all other nodes have their data: then each group has all its members, and these agree on the membership.
     private func maySpoil(_ node: ClusterNode) -> Bool {
         // A node that has not caught up has not opened its members yet.
-        guard nodes.allSatisfy({ $0.isServing && ($0 === node || $0.spoiledThrough == nil) }) else { return false }
+        guard nodes.allSatisfy(\.isServing) else { return false }
+        let othersHaveTheirData = nodes.allSatisfy { $0 === node || $0.spoiledThrough == nil }
+        guard othersHaveTheirData else { return false }
         let replicas = nodes.flatMap { $0.node?.replicas.all.filter { !$0.isLost } ?? [] }
         let memberships = Dictionary(grouping: replicas, by: \.group.id).values
         // order-free: each group by itself

@@ -3,7 +3,8 @@ internal import WarrenJournal
 /// A mirror's copy of a queue. The messages are in `sorted`, in order, so they are delivered first if this node
 /// becomes the leader.
 extension ClassicQueue {
-    /// Takes a message from the leader; returns whether it was written down. The record carries one reference.
+    /// Adds a message from the leader, and takes over one reference to its record. Returns whether the message was
+    /// written to the journal.
     func addCopy(
         _ record: RecordPosition, _ shape: MessageRecord.Shape, _ message: MirrorOperation.Message
     ) -> Bool {
@@ -74,7 +75,7 @@ extension ClassicQueue {
 }
 
 extension [ClosedRange<UInt64>] {
-    /// Whether a range contains a number; the ranges ascend.
+    /// Whether any range contains the number. The ranges must be in ascending order.
     func hold(_ number: UInt64) -> Bool {
         var low = 0
         var high = count
@@ -85,7 +86,7 @@ extension [ClosedRange<UInt64>] {
         return low < count && self[low].lowerBound <= number
     }
 
-    /// These ranges without the others; both lists ascend.
+    /// These ranges without the others. Both lists must be in ascending order.
     func subtracting(_ others: [ClosedRange<UInt64>]) -> [ClosedRange<UInt64>] {
         var result: [ClosedRange<UInt64>] = []
         var place = 0

@@ -1,7 +1,7 @@
 internal import WarrenBasics
 internal import WarrenJournal
 
-/// A mirror's side of the link to the leader: how far the mirror has followed.
+/// A mirror's side of the link to the leader: it applies the leader's operations and acknowledges them.
 ///
 /// The messages themselves are in `copy`, in order, and only the leader's operations change them. To become
 /// the leader, this node only has to start delivering.
@@ -23,12 +23,14 @@ final class Mirror {
     private var leader: UInt32 = 0
     private var header = MirrorHeader(epoch: 0, session: 0, index: 0)
     private var assembly: Assembly?
-    /// The last operation carried out, the last one that is safe here, and the number of disk writes still awaited.
-    private var done: UInt64 = 0
-    private var safe: UInt64 = 0
-    private var awaited = 0
+    /// The last operation that has been applied.
+    private var lastApplied: UInt64 = 0
+    /// The last operation that may be acknowledged, because it is on disk or need not be.
+    private var lastSafe: UInt64 = 0
+    /// The number of disk writes that have not completed yet.
+    private var pendingWrites = 0
     private var hasWritten = false
-    private var isNoted = false
+    private var isAcknowledgementScheduled = false
     /// Whether the leader has begun a session.
     private(set) var hasBegun = false
 
@@ -42,7 +44,7 @@ final class Mirror {
         if peer == leader { end() }
     }
 
-    /// Acknowledges nothing any more, not even what the disk reports later.
+    /// Ends the session. Nothing more is acknowledged, not even writes that the disk completes later.
     func end() {
         abandon()
         header = MirrorHeader(epoch: 0, session: 0, index: 0)
@@ -76,9 +78,9 @@ final class Mirror {
     }
 
     private func begin(_ begin: MirrorBegin) {
-        done = begin.operation
-        safe = 0
-        awaited = 0
+        lastApplied = begin.operation
+        lastSafe = 0
+        pendingWrites = 0
         if let held = begin.held {
             let missing = copy.keepOnly(held)
             hasWritten = true
@@ -114,7 +116,7 @@ final class Mirror {
             guard let sequence = reader.uint64() else { throw .malformed }
             copy.leaderDelivered(upTo: sequence)
         }
-        done = operation
+        lastApplied = operation
     }
 
     private func receiveMessage(_ reader: inout ByteReader, _ operation: UInt64) throws(ClusterFrame.Failure) {
@@ -144,39 +146,39 @@ final class Mirror {
 
     private func finish(_ assembly: Assembly) {
         if copy.addCopy(assembly.record, assembly.shape, assembly.message) { hasWritten = true }
-        done = max(done, assembly.operation)
+        lastApplied = max(lastApplied, assembly.operation)
     }
 
     // MARK: Acknowledging
 
     /// Acknowledges what has been carried out: at once, or when the disk has it.
     private func acknowledge() {
-        guard hasWritten || awaited > 0 else { return isSafe(done) }
+        guard hasWritten || pendingWrites > 0 else { return markSafe(lastApplied) }
         hasWritten = false
-        awaited += 1
-        node.store.whenDurable(.mirrored(self, session: header.session, operation: done))
+        pendingWrites += 1
+        node.store.whenDurable(.mirrored(self, session: header.session, operation: lastApplied))
     }
 
-    /// The disk has all that was written up to an operation.
+    /// Called when everything up to an operation is on disk.
     func durable(_ session: UInt64, _ operation: UInt64) {
         guard session == header.session else { return }
-        awaited -= 1
-        isSafe(operation)
+        pendingWrites -= 1
+        markSafe(operation)
     }
 
-    private func isSafe(_ operation: UInt64) {
-        safe = max(safe, operation)
-        guard !isNoted else { return }
-        isNoted = true
+    private func markSafe(_ operation: UInt64) {
+        lastSafe = max(lastSafe, operation)
+        guard !isAcknowledgementScheduled else { return }
+        isAcknowledgementScheduled = true
         mirrors.noteAcknowledging(self)
     }
 
     func sendAcknowledgement() {
-        isNoted = false
+        isAcknowledgementScheduled = false
         guard header.epoch > 0, !copy.queue.isDeleted else { return }
         mirrors.member.write(.mirrorAcknowledged, copy.queue.id, to: leader) {
             header.encode(into: &$0)
-            $0.appendNumber(safe)
+            $0.appendNumber(lastSafe)
         }
     }
 }

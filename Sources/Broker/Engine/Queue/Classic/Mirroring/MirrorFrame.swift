@@ -4,9 +4,9 @@ internal import WarrenJournal
 /// The header of all frames between the leader of a mirrored queue and its mirrors. Numbers are little-endian. A frame's
 /// group is the queue's id.
 ///
-///     0   epoch            8 octets
-///     8   session          8 octets   the number of the leader's session with this mirror
-///     16  index            8 octets   of the metadata, at which the node is known to be a mirror
+///     0   epoch            8 bytes
+///     8   session          8 bytes    the number of the leader's session with this mirror
+///     16  index            8 bytes    of the metadata, at which the node is known to be a mirror
 struct MirrorHeader {
     static let byteCount = 24
 
@@ -33,9 +33,9 @@ extension MirrorHeader {
 
 /// The start of a session.
 ///
-///     0   operation        8 octets   the last one that is not sent to the mirror
-///     8   delivered        8 octets   the highest delivered sequence
-///     16  keeps            1 octet    whether the mirror keeps its messages
+///     0   operation        8 bytes    the last one that is not sent to the mirror
+///     8   delivered        8 bytes    the highest delivered sequence
+///     16  keeps            1 byte     whether the mirror keeps its messages
 ///     17  held                        if so, the sequences that the leader holds, as `MirrorRanges`
 struct MirrorBegin {
     let operation: UInt64
@@ -74,7 +74,7 @@ enum MirrorRanges {
         }
     }
 
-    /// Nil if the bytes are no ascending ranges.
+    /// Nil if the bytes are not a list of ascending ranges.
     static func decode(_ payload: UnsafeRawBufferPointer) -> [ClosedRange<UInt64>]? {
         var reader = ByteReader(payload)
         var ranges: [ClosedRange<UInt64>] = []
@@ -88,7 +88,7 @@ enum MirrorRanges {
     }
 }
 
-/// The operations on a mirrored queue, in the order of the leader. Sizes are in octets.
+/// The operations on a mirrored queue, in the order of the leader. Sizes are in bytes.
 ///
 ///     every operation   number 8 | kind 1
 ///     message           a `Message` | the message as the journal holds it (`MessageRecord`)
@@ -97,6 +97,11 @@ enum MirrorRanges {
 ///     delivered         sequence 8
 ///     chunk             size 4 | bytes
 enum MirrorOperation {
+    /// The encoded sizes of operations, including their number and kind.
+    static let endedRangeBytes = 25
+    static let deliveredBytes = 17
+    static func endedBytes(count: Int) -> Int { 13 + count * 8 }
+
     enum Kind: UInt8 {
         /// A new message. For a body in chunks, the body's id and table are left out, and `chunk` operations follow.
         case message = 1
@@ -106,16 +111,16 @@ enum MirrorOperation {
         case endedRange = 3
         /// All messages up to a sequence have been delivered at least once.
         case delivered = 4
-        /// The next part of the body of the message before.
+        /// The next part of the body of the preceding message.
         case chunk = 5
     }
 
     /// The header of a message.
     ///
-    ///     0   sequence         8 octets
-    ///     8   expiry           8 octets   nanoseconds since 1970
-    ///     16  flags            1 octet    2 for a persistent message
-    ///     17  size             4 octets   of the message that follows
+    ///     0   sequence         8 bytes
+    ///     8   expiry           8 bytes    nanoseconds since 1970
+    ///     16  flags            1 byte     2 for a persistent message
+    ///     17  size             4 bytes    of the message that follows
     struct Message {
         static let byteCount = 21
 

@@ -11,7 +11,7 @@ extension MirrorLeader {
             guard let session = session(mirror.node), session.phase == .streaming, session.hasAnswered,
                 !session.isBehind
             else { continue }
-            if hasAll(session) { kinds.append(.synchronised(mirror)) }
+            if hasCaughtUp(session) { kinds.append(.synchronised(mirror)) }
         }
         if let next = mirrors.better(than: mirroring.leader.node, of: queue, mirroring) {
             kinds.append(.promoted(next))
@@ -28,7 +28,7 @@ extension MirrorLeader {
 
     /// Whether a mirror that lacks no earlier messages has caught up. From the first call on, new confirms wait for the
     /// mirror; it is in sync once it also has everything that was confirmed without it.
-    private func hasAll(_ session: MirrorSession) -> Bool {
+    private func hasCaughtUp(_ session: MirrorSession) -> Bool {
         if session.joinsAt == nil {
             flushEnded()
             session.joinsAt = lastOperation
@@ -40,9 +40,11 @@ extension MirrorLeader {
     /// Whether the mirrors must be reviewed again even without an event.
     var isUnsettled: Bool {
         sessions.contains { session in
-            // A mirror may come up, may stay silent, or may be copied to later.
-            session.phase == .waiting || session.isCounted && session.silentSince != nil
-                || (session.isBehind && wantsSync)
+            let mayComeUp = session.phase == .waiting
+            let mayTimeOut = session.isCounted && session.silentSince != nil
+            if mayComeUp || mayTimeOut { return true }
+            // The mirror may be synchronised later.
+            return session.isBehind && wantsSync
         }
     }
 
@@ -50,9 +52,9 @@ extension MirrorLeader {
         failed.contains(peer) || mirrors.isDown(peer, at: time) || isSilent(peer)
     }
 
-    /// Whether confirms have waited for long for a mirror that has never answered. Its node is up, but without a link to
-    /// the metadata's leader it does not learn that it is a mirror. It can join again as a new one, for which no confirm
-    /// waits.
+    /// Whether confirms have waited too long for a mirror that has never answered. This happens when its node is up but
+    /// cannot reach the metadata leader, and so does not learn that it is a mirror. It can rejoin as a new mirror, for
+    /// which confirms do not wait.
     private func isSilent(_ peer: UInt32) -> Bool {
         guard let session = session(peer), session.isCounted, let since = session.silentSince else { return false }
         return mirrors.member.heartbeats - since >= Limits.mirrorSilenceHeartbeats

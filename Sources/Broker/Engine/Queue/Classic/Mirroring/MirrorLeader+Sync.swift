@@ -2,7 +2,7 @@ internal import WarrenJournal
 
 /// Sends new mirrors the messages from before they joined; see `MirrorSync`.
 extension MirrorLeader {
-    /// Whether mirrors that lack messages are sent them.
+    /// Whether unsynchronised mirrors should be sent the messages that they lack.
     var wantsSync: Bool { isSyncAsked || queue.mirrorPolicy?.synchronisesAutomatically == true }
 
     /// An operator asks to synchronise the mirrors that lack messages now.
@@ -11,8 +11,8 @@ extension MirrorLeader {
         mirrors.review()
     }
 
-    /// An operator stops the synchronisation. Its mirror is dropped and joins anew: a later synchronisation would send
-    /// it some messages twice.
+    /// An operator stops the synchronisation. The mirror is removed and joins again, because a later synchronisation
+    /// would otherwise send it some messages twice.
     func cancelSync() {
         isSyncAsked = false
         if let sync { peerDown(sync.session.node) }

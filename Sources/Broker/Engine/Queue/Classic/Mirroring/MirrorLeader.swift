@@ -8,7 +8,7 @@ enum MirrorWaiter {
     /// The answer to a publish of the control plane.
     case control(UInt64)
     case commit(TransactionEnd)
-    /// The end of a message whose dead letter is in this queue.
+    /// The removal of a message whose dead letter is in this queue.
     case deadLetter(MirroredDeadLetter)
 }
 
@@ -20,11 +20,11 @@ enum MirrorWaiter {
 /// removed it.
 final class MirrorLeader {
     private enum Phase {
-        /// The epoch has just begun, with these messages. The mirrors in sync must first say which of them they lack: a
-        /// delivered message could not be sent to them any more.
+        /// The epoch has just begun, with these messages. Deliveries wait until the mirrors in sync have reported which
+        /// of them they lack, because a message could not be sent to a mirror once it was delivered.
         case comparing(held: [ClosedRange<UInt64>])
         case delivering
-        /// A new mirror is sent the messages from before it joined.
+        /// A new mirror is being sent the messages from before it joined.
         case synchronising(MirrorSync)
         /// `isDone`: whether the waiting confirms and commits have succeeded.
         case ended(isDone: Bool)
@@ -44,27 +44,31 @@ final class MirrorLeader {
     private var phase = Phase.delivering
     /// Whether a mirror knows of a later leader. This can happen in any phase.
     private var isSuperseded = false
-    /// By their nodes, ascending.
+    /// Sorted by node number.
     private(set) var sessions: [MirrorSession] = []
     /// Mirrors that went down, until the metadata has removed them.
     private(set) var failed: [UInt32] = []
-    /// Those of them that the metadata counts as in sync, or may count so by now. Until it has removed them, one of
-    /// them may become the next leader.
-    private var missed: [UInt32] = []
-    /// Mirrors that did not answer while much was published. Nothing is kept for them until they do.
+    /// The failed mirrors that the metadata lists as in sync, or may list by now. Any of them could become the next
+    /// leader until the metadata has removed it.
+    private var failedInSync: [UInt32] = []
+    /// Mirrors that did not answer while a large backlog built up for them. No operations are queued for them until
+    /// they answer.
     private var silent: [UInt32] = []
     private(set) var lastOperation: UInt64 = 0
     private var waiting = Deque<Waiting>()
-    /// Transactions that are not durable here, and the first operation that may belong to each.
+    /// Transactions that are not yet durable on this node, and the first operation that may belong to each.
     private var open: [(end: TransactionEnd, operation: UInt64)] = []
-    private var released: UInt64 = 0
+    /// The last operation whose waiters have been notified.
+    private var lastReleased: UInt64 = 0
     /// Messages that have left the queue since operations were last sent.
     private var ended: [UInt64] = []
+    /// The highest arrival that may have been delivered.
     private var delivered: UInt64 = 0
+    /// Whether `delivered` still has to be sent to the mirrors.
     var hasDelivered = false
     /// Whether an operator has asked to synchronise the mirrors, and some still lack messages.
     var isSyncAsked = false
-    private var isNoted = false
+    private var isSendScheduled = false
 
     init(_ classic: ClassicQueue, _ mirroring: QueueMirroring, in mirrors: Mirrors) {
         self.classic = classic
@@ -87,8 +91,8 @@ final class MirrorLeader {
     var sync: MirrorSync? { if case .synchronising(let sync) = phase { sync } else { nil } }
     private var hasEnded: Bool { if case .ended = phase { true } else { false } }
 
-    /// A mirror has been compared, or is gone. Starts to deliver once the missing messages of all mirrors in sync are
-    /// about to be sent.
+    /// A mirror has been compared, or is gone. Deliveries start once the missing messages of all mirrors in sync have
+    /// been queued for sending.
     private func mirrorCompared() {
         guard case .comparing = phase, !sessions.contains(where: { $0.isCounted && $0.phase != .streaming }) else {
             return
@@ -125,9 +129,10 @@ final class MirrorLeader {
     /// A mirror knows of a later leader: this node must not deliver any more.
     func superseded() { isSuperseded = true }
 
-    /// Ends mirroring here. `isDone` if the queue has no mirrors any more or is deleted: the waiting confirms and
-    /// commits succeed. False if another node leads it now: they fail, because the new leader may not have their
-    /// messages.
+    /// Stops leading the queue's mirrors.
+    ///
+    /// - Parameter isDone: True if the queue is deleted or no longer has mirrors, so the waiting confirms and commits
+    ///   succeed. False if another node leads it now, so they fail, because the new leader may not have their messages.
     func end(isDone: Bool) {
         sync?.end()
         phase = .ended(isDone: isDone)
@@ -136,7 +141,7 @@ final class MirrorLeader {
         sessions = []
         let waiting = waiting
         self.waiting.removeAll()
-        for entry in waiting { happened(entry.waiter, isDone: isDone) }
+        for entry in waiting { notify(entry.waiter, isDone: isDone) }
     }
 
     // MARK: Sessions
@@ -194,7 +199,7 @@ final class MirrorLeader {
             if let session = session(mirror.node), session.index < mirror.index { close(session) }
         }
         failed.removeAll { !mirroring.isMirror($0) }
-        missed.removeAll { !mirroring.isMirror($0) }
+        failedInSync.removeAll { !mirroring.isMirror($0) }
         silent.removeAll { !mirroring.isMirror($0) }
         for home in mirroring.inSync { session(home.node)?.isCounted = true }
         openMissing()
@@ -221,7 +226,7 @@ final class MirrorLeader {
         guard let session = session(peer) else { return }
         close(session)
         failed.append(peer)
-        if session.isCounted { missed.append(peer) }
+        if session.isCounted { failedInSync.append(peer) }
         mirrorCompared()
         mirrors.review()
     }
@@ -261,7 +266,7 @@ final class MirrorLeader {
     }
 
     /// The last message that has left the queue was dead-lettered. Until the dead letter is safe, the mirrors keep the
-    /// message. `letter` has a reference to its record.
+    /// message. The record of `letter` must be retained.
     func deadLettered(_ entry: QueueEntry, as letter: Publish) {
         if ended.last == entry.sequence { ended.removeLast() }
         node.committing?.awaitMirroredDeadLetter()
@@ -283,7 +288,8 @@ final class MirrorLeader {
         lastOperation += 1
         sync?.purged(ranges)
         for session in sessions {
-            session.append(lastOperation, .endedRanges(ranges), byteCount: ranges.count * 25)
+            session.append(
+                lastOperation, .endedRanges(ranges), byteCount: ranges.count * MirrorOperation.endedRangeBytes)
             guard session.isBehind else { continue }
             session.predating -= countThrough(session.predatesThrough)
             if !session.isBehind { mirrors.review() }
@@ -299,21 +305,25 @@ final class MirrorLeader {
         noteSending()
     }
 
+    /// Turns the deliveries and removals collected so far into operations.
     func flushEnded() {
         if hasDelivered {
             hasDelivered = false
             lastOperation += 1
-            for session in sessions { session.append(lastOperation, .delivered(delivered), byteCount: 17) }
+            for session in sessions {
+                session.append(lastOperation, .delivered(delivered), byteCount: MirrorOperation.deliveredBytes)
+            }
         }
         guard !ended.isEmpty else { return }
         lastOperation += 1
-        for session in sessions { session.append(lastOperation, .ended(ended), byteCount: ended.count * 8 + 13) }
+        let byteCount = MirrorOperation.endedBytes(count: ended.count)
+        for session in sessions { session.append(lastOperation, .ended(ended), byteCount: byteCount) }
         ended.removeAll(keepingCapacity: true)
     }
 
     func noteSending() {
-        guard !isNoted else { return }
-        isNoted = true
+        guard !isSendScheduled else { return }
+        isSendScheduled = true
         mirrors.noteSending(self)
     }
 
@@ -338,9 +348,9 @@ final class MirrorLeader {
         mirrors.review()
     }
 
-    /// Sends the mirrors what they have room for.
+    /// Sends each mirror as many operations as its window allows.
     func send() {
-        isNoted = false
+        isSendScheduled = false
         if sync?.hasReturned == true { continueSync() }
         flushEnded()
         // The transactions are in the order of their operations.
@@ -370,7 +380,8 @@ final class MirrorLeader {
         }
     }
 
-    /// This node stops. The mirrors get what they have been sent, but cannot acknowledge it any more.
+    /// This node is stopping. Operations that have been sent count as acknowledged, because the mirrors will receive
+    /// them but can no longer answer.
     func nodeStops() {
         for session in sessions { session.acknowledgeSent(through: lastOperation) }
         release()
@@ -407,8 +418,8 @@ final class MirrorLeader {
         copy(missing.flatMap { classic.entries(in: $0) }, to: session)
     }
 
-    /// Sends a mirror the messages that it lacks, and then the operations since. Messages that are only on disk are read
-    /// back first.
+    /// Sends a mirror the messages that it lacks, followed by the later operations. Messages that are only on disk are
+    /// read back first.
     ///
     /// - Parameter warm: Messages in memory, each held by one reference: the queue may drop or move them while others are
     ///   read.
@@ -424,7 +435,7 @@ final class MirrorLeader {
             var warm = warm
             var again: [QueueEntry] = []
             for (place, known) in cold.enumerated() {
-                // The message may have ended, and with it its place in the journal.
+                // The message may have been removed meanwhile, and its journal record with it.
                 guard !queue.isDeleted, let entry = classic.entry(known.sequence) else { continue }
                 if !entry.isCold || entry.location != known.location {
                     // The queue has read it back, or compaction has moved it.
@@ -455,33 +466,34 @@ final class MirrorLeader {
         #if PLANTED_FAULTS
             if node.plantedFault == .confirmBeforeMirrors { return false }
         #endif
-        return mirroring?.inSync.isEmpty == false || !missed.isEmpty || sessions.contains(where: \.isCounted)
+        return mirroring?.inSync.isEmpty == false || !failedInSync.isEmpty || sessions.contains(where: \.isCounted)
     }
 
     /// Waits until the mirrors in sync have acknowledged all operations so far.
     func wait(_ waiter: MirrorWaiter) {
-        if case .ended(let isDone) = phase { return happened(waiter, isDone: isDone) }
+        if case .ended(let isDone) = phase { return notify(waiter, isDone: isDone) }
         // A transaction's acknowledgements must reach the mirrors too.
         if case .commit = waiter { flushEnded() }
         waiting.append(Waiting(operation: lastOperation, waiter: waiter))
         release()
     }
 
+    /// Notifies the waiters whose operations all mirrors in sync have acknowledged.
     private func release() {
         var limit = lastOperation
         for home in mirroring?.inSync ?? [] {
-            limit = min(limit, session(home.node)?.acknowledged ?? released)
+            limit = min(limit, session(home.node)?.acknowledged ?? lastReleased)
         }
         for session in sessions where session.isCounted { limit = min(limit, session.acknowledged) }
-        if !missed.isEmpty { limit = released }
-        released = max(released, limit)
-        while let first = waiting.first, first.operation <= released {
+        if !failedInSync.isEmpty { limit = lastReleased }
+        lastReleased = max(lastReleased, limit)
+        while let first = waiting.first, first.operation <= lastReleased {
             waiting.removeFirst()
-            happened(first.waiter, isDone: true)
+            notify(first.waiter, isDone: true)
         }
     }
 
-    private func happened(_ waiter: MirrorWaiter, isDone: Bool) {
+    private func notify(_ waiter: MirrorWaiter, isDone: Bool) {
         switch waiter {
         case .confirm(let channel, let number):
             guard channel.phase == .open else { return }

@@ -23,7 +23,7 @@ struct MirrorPolicy: Hashable, Sendable {
     /// `ha-sync-mode`: whether a new mirror is sent the messages from before it joined.
     var synchronisesAutomatically = false
 
-    /// Whether a mirror that is not in sync may lead in some case.
+    /// Whether a mirror that is not in sync may ever become the leader.
     var mayLoseMessages: Bool { promotesUnsynchronised || promotesUnsynchronisedOnShutdown }
 
     /// Reads a policy's settings; nil if it has none for mirrors.

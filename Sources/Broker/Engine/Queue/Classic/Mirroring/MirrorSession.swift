@@ -38,13 +38,14 @@ final class MirrorSession {
     var phase = Phase.waiting
     /// Whether confirms wait for the mirror: it is in sync, or is about to be.
     var isCounted: Bool
-    /// All operations up to this one are safe with the mirror.
+    /// All operations up to this one have been acknowledged by the mirror.
     private(set) var acknowledged: UInt64
     /// Whether the mirror has answered. Before that it may not know that it is a mirror, and may hold an old copy.
     private(set) var hasAnswered = false
-    /// How many heartbeats the leader's node had sent when the session began; nil once the mirror has said anything.
+    /// How many heartbeats the leader's node had sent when the session began; nil once the mirror has sent any frame.
     var silentSince: UInt64?
-    /// Whether the mirror has answered an earlier session. It knows then that it is a mirror, and publishers wait for it.
+    /// Whether the mirror has answered an earlier session. If so, it knows that it is a mirror, and publishers wait for
+    /// it.
     var knowsItsRole = false
     /// The mirror is in sync once it has acknowledged this operation.
     var joinsAt: UInt64?
@@ -53,16 +54,17 @@ final class MirrorSession {
     var predating = 0
     var predatesThrough: UInt64 = 0
     private var items = Deque<Item>()
-    /// Bytes that wait to be sent, about.
+    /// The approximate number of bytes waiting to be sent.
     private(set) var waitingBytes = 0
-    private var underWay = Deque<(operation: UInt64, bytes: Int)>()
-    private var underWayBytes = 0
-    /// The next chunk of the message at the front; 0 where that has not begun.
+    private var inFlight = Deque<(operation: UInt64, bytes: Int)>()
+    private var inFlightBytes = 0
+    /// The index of the next chunk to send of the first message in `items`; 0 if none of its chunks has been sent.
     private var nextChunk = 0
     private var hasBegunChunked = false
     private var isFetchingChunk = false
 
-    private static let overhead = 64
+    /// The estimated bytes that an item takes besides its content.
+    private static let overheadBytes = 64
 
     init(node: UInt32, number: UInt64, index: UInt64, isCounted: Bool, after operation: UInt64) {
         self.node = node
@@ -76,15 +78,15 @@ final class MirrorSession {
     var isBehind: Bool { predating > 0 }
 
     func append(_ operation: UInt64, _ content: Item.Content, byteCount: Int) {
-        items.append(Item(operation: operation, content: content, byteCount: byteCount + Self.overhead))
-        waitingBytes += byteCount + Self.overhead
+        items.append(Item(operation: operation, content: content, byteCount: byteCount + Self.overheadBytes))
+        waitingBytes += byteCount + Self.overheadBytes
     }
 
     /// Puts the missing messages before everything else.
     func prepend(_ contents: [(content: Item.Content, byteCount: Int)], as operation: UInt64) {
         for (content, byteCount) in contents.reversed() {
-            items.prepend(Item(operation: operation, content: content, byteCount: byteCount + Self.overhead))
-            waitingBytes += byteCount + Self.overhead
+            items.prepend(Item(operation: operation, content: content, byteCount: byteCount + Self.overheadBytes))
+            waitingBytes += byteCount + Self.overheadBytes
         }
     }
 
@@ -93,9 +95,9 @@ final class MirrorSession {
         guard operation <= last else { return false }
         hasAnswered = true
         acknowledged = max(acknowledged, operation)
-        while let first = underWay.first, first.operation <= operation {
-            underWay.removeFirst()
-            underWayBytes -= first.bytes
+        while let first = inFlight.first, first.operation <= operation {
+            inFlight.removeFirst()
+            inFlightBytes -= first.bytes
         }
         return true
     }
@@ -108,12 +110,14 @@ final class MirrorSession {
     }
 
     /// Bytes that the mirror has not acknowledged.
-    var backlog: Int { waitingBytes + underWayBytes }
+    var backlog: Int { waitingBytes + inFlightBytes }
     /// Whether an operation below the limit can be sent now.
     func maySend(below limit: UInt64) -> Bool {
-        phase == .streaming && items.first.map { $0.operation < limit } == true && !isFetchingChunk
-            // The mirror acknowledges a message only when it has all chunks, so the others must follow.
-            && (underWayBytes < Limits.mirrorWindowBytes || hasBegunChunked)
+        guard phase == .streaming, items.first.map({ $0.operation < limit }) == true, !isFetchingChunk else {
+            return false
+        }
+        // The mirror acknowledges a message only when it has all chunks, so the remaining chunks may exceed the window.
+        return inFlightBytes < Limits.mirrorWindowBytes || hasBegunChunked
     }
 
     /// Writes the next operations, as many as fit into about one frame. `ready` is called when a missing chunk has been
@@ -123,18 +127,18 @@ final class MirrorSession {
         while bytes.count - start < Limits.relayPieceBytes, let item = items.first, item.operation < limit {
             let before = bytes.count
             guard write(item, into: &bytes, in: node, ready: ready) else {
-                underWayBytes += bytes.count - before
-                underWay.append((item.operation, bytes.count - before))
+                inFlightBytes += bytes.count - before
+                inFlight.append((item.operation, bytes.count - before))
                 return
             }
             items.removeFirst()
             waitingBytes -= item.byteCount
-            underWayBytes += bytes.count - before
-            underWay.append((item.operation, bytes.count - before))
+            inFlightBytes += bytes.count - before
+            inFlight.append((item.operation, bytes.count - before))
         }
     }
 
-    /// Returns whether all of it is written.
+    /// Writes an operation, or the next part of it. Returns whether it has been written completely.
     private func write(_ item: Item, into bytes: inout [UInt8], in node: Node, ready: @escaping () -> Void) -> Bool {
         func begin(_ kind: MirrorOperation.Kind) {
             bytes.appendNumber(item.operation)
@@ -194,7 +198,7 @@ final class MirrorSession {
             if case .message(let record, _, _, _) = item.content { node.store.release(record) }
         }
         waitingBytes = 0
-        underWay.removeAll()
-        underWayBytes = 0
+        inFlight.removeAll()
+        inFlightBytes = 0
     }
 }

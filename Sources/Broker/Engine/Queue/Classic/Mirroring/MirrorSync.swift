@@ -5,25 +5,25 @@ internal import WarrenJournal
 /// ready messages stay ready.
 final class MirrorSync {
     let session: MirrorSession
-    /// Unowned: not used once the copying is over.
+    /// Unowned: not used once the synchronisation has ended.
     private unowned(unsafe) let leader: MirrorLeader
     private let queue: Queue
     private let classic: ClassicQueue
     private let node: Node
     /// Messages that have been sent and are still in the queue.
     private var copied: Set<UInt64> = []
-    /// Messages that clients settled before all unacknowledged ones had been read. A requeued one is ready again: it is
-    /// sent from there, or has been purged.
+    /// Messages that clients settled before all unacknowledged ones had been read. This includes requeued messages,
+    /// which are either sent as ready messages or have been purged.
     private var settled: Set<UInt64> = []
-    private var lookedUpTo: UInt64 = 0
+    private var scannedUpTo: UInt64 = 0
     private var isReading = false
-    private var hasSeenReady = false
+    private var hasSentReady = false
     /// Requeued messages that are only on disk, and still to be sent.
-    private var givenBack: [QueueEntry] = []
-    private var hasSeenHeld = false
+    private var requeued: [QueueEntry] = []
+    private var hasSentUnacked = false
     /// How often the unacknowledged messages were read again because compaction had moved some.
-    private var looks = 0
-    private static let maxLooks = 100
+    private var readAttempts = 0
+    private static let maxReadAttempts = 100
     /// The mirror has everything once it acknowledges this operation.
     private var lastOperation: UInt64?
     private(set) var isOver = false
@@ -43,75 +43,77 @@ final class MirrorSync {
     /// Sends what the mirror has room for; returns whether the mirror has everything.
     func proceed() -> Bool {
         guard !isOver, !isReading else { return false }
-        while !givenBack.isEmpty, session.backlog < Limits.mirrorWindowBytes {
-            let part = Array(givenBack.suffix(node.slice(Limits.mirrorCopiedPerSlice)))
-            givenBack.removeLast(part.count)
-            read(part.compactMap { classic.entry($0.sequence) }, isCertain: true) { [self] in classic.entry($0.sequence)
+        while !requeued.isEmpty, session.backlog < Limits.mirrorWindowBytes {
+            let part = Array(requeued.suffix(node.slice(Limits.mirrorCopiedPerSlice)))
+            requeued.removeLast(part.count)
+            read(part.compactMap { classic.entry($0.sequence) }, isMissingAFailure: true) { [self] in
+                classic.entry($0.sequence)
             }
             if isReading { return false }
         }
-        while !hasSeenReady, session.backlog < Limits.mirrorWindowBytes {
+        while !hasSentReady, session.backlog < Limits.mirrorWindowBytes {
             let entries = classic.readyEntries(
-                after: lookedUpTo, through: classic.highestSequence(ofArrival: session.predatesThrough),
+                after: scannedUpTo, through: classic.highestSequence(ofArrival: session.predatesThrough),
                 limit: node.slice(Limits.mirrorCopiedPerSlice))
             guard let last = entries.last else {
-                hasSeenReady = true
+                hasSentReady = true
                 break
             }
-            lookedUpTo = last.sequence
-            read(entries.filter { $0.arrival <= session.predatesThrough }, isCertain: true) { [self] entry in
+            scannedUpTo = last.sequence
+            read(entries.filter { $0.arrival <= session.predatesThrough }, isMissingAFailure: true) { [self] entry in
                 classic.entry(entry.sequence)
             }
             if isReading { return false }
         }
-        if hasSeenReady, !hasSeenHeld {
-            lookAtHeld()
+        if hasSentReady, !hasSentUnacked {
+            sendUnacked()
             return false
         }
         if let lastOperation { return session.acknowledged >= lastOperation }
-        // An ended channel requeues its deliveries in slices: some may be still to come.
-        if hasSeenHeld, givenBack.isEmpty, copied.count >= session.predating { lastOperation = leader.mark() }
+        // A closed channel requeues its deliveries over several ticks, so more may still arrive.
+        if hasSentUnacked, requeued.isEmpty, copied.count >= session.predating { lastOperation = leader.mark() }
         return false
     }
 
     /// Sends the messages that clients hold, and those that wait to be dead-lettered.
-    private func lookAtHeld() {
+    private func sendUnacked() {
         isReading = true
         var cold: [QueueEntry] = []
-        // This takes several ticks. A message in memory is sent at once, because it may move or end in the meantime.
-        func look(at entry: QueueEntry) {
+        // This takes several ticks. A message in memory is sent at once, because it may be moved or removed in the
+        // meantime.
+        func sendOrCollect(_ entry: QueueEntry) {
             if entry.isCold { cold.append(entry) } else { copy(entry) }
         }
         _ = classic.rejected.visit(limit: .max) { entry in
-            look(at: entry)
+            sendOrCollect(entry)
             return true
         }
         node.visitUnacked(
             { [self] _, entry, other, _, _ in
-                if other === queue, !queue.isStale(entry), !entry.isRelayed { look(at: entry) }
+                if other === queue, !queue.isStale(entry), !entry.isRelayed { sendOrCollect(entry) }
                 return nil
             },
             finished: { [self] _ in
                 isReading = false
                 guard !isOver else { return }
                 cold.removeAll { $0.arrival > session.predatesThrough || settled.contains($0.sequence) }
-                readHeld(cold)
+                readUnacked(cold)
             })
     }
 
-    private func readHeld(_ entries: [QueueEntry]) {
-        looks += 1
+    private func readUnacked(_ entries: [QueueEntry]) {
+        readAttempts += 1
         read(
-            entries, isCertain: looks >= Self.maxLooks,
+            entries, isMissingAFailure: readAttempts >= Self.maxReadAttempts,
             { [self] entry in settled.contains(entry.sequence) ? nil : entry }
-        ) { [self] isWhole in
-            // Otherwise they are read again: compaction has moved some of them.
-            guard isWhole || looks >= Self.maxLooks else { return }
-            hasSeenHeld = true
+        ) { [self] foundAll in
+            // If compaction has moved some of the messages, they are read again.
+            guard foundAll || readAttempts >= Self.maxReadAttempts else { return }
+            hasSentUnacked = true
             settled = []
         }
         if !isReading {
-            hasSeenHeld = true
+            hasSentUnacked = true
             leader.continueSync()
         }
     }
@@ -119,12 +121,12 @@ final class MirrorSync {
     /// Sends messages; those that are not in memory are read back first.
     ///
     /// - Parameters:
-    ///   - isCertain: Whether a message that is missing at its location means a failure of the disk.
-    ///   - current: Returns a message's current entry; nil if the message has ended, and with it perhaps its place in
-    ///     the journal.
+    ///   - isMissingAFailure: Whether a message that is missing at its location means a failure of the disk.
+    ///   - current: Returns a message's current entry; nil if the message has been removed, and perhaps its journal
+    ///     record with it.
     ///   - completed: Called when they have been read from the journal, with whether that was all of them.
     private func read(
-        _ entries: [QueueEntry], isCertain: Bool, _ current: @escaping (QueueEntry) -> QueueEntry?,
+        _ entries: [QueueEntry], isMissingAFailure: Bool, _ current: @escaping (QueueEntry) -> QueueEntry?,
         completed: @escaping (Bool) -> Void = { _ in }
     ) {
         let cold = entries.filter { $0.isCold && !copied.contains($0.sequence) }
@@ -134,28 +136,36 @@ final class MirrorSync {
         classic.fetch(cold) { [self] fetch in
             isReading = false
             guard !isOver, !queue.isDeleted else { return }
-            var again: [QueueEntry] = []
-            var isWhole = true
+            var moved: [QueueEntry] = []
+            var foundAll = true
             for (place, entry) in cold.enumerated() {
-                guard let now = current(entry) else { continue }
-                if !now.isCold {
-                    copy(now)
-                } else if now.location != entry.location {
-                    again.append(now)
-                } else if let warm = isCertain
-                    // Compaction may have moved an unacknowledged message: that it is missing here is no failure.
-                    ? classic.warmed(entry, from: fetch, place) : try? classic.found(entry, in: fetch, place)
-                {
+                guard let latest = current(entry) else { continue }
+                if !latest.isCold {
+                    copy(latest)
+                } else if latest.location != entry.location {
+                    moved.append(latest)
+                } else if let warm = warmed(entry, from: fetch, place, isMissingAFailure: isMissingAFailure) {
                     copy(warm)
                     node.store.release(warm.record)
                 } else {
-                    isWhole = false
+                    foundAll = false
                 }
             }
-            if !again.isEmpty { return read(again, isCertain: isCertain, current, completed: completed) }
-            completed(isWhole)
+            if !moved.isEmpty {
+                return read(moved, isMissingAFailure: isMissingAFailure, current, completed: completed)
+            }
+            completed(foundAll)
             leader.continueSync()
         }
+    }
+
+    /// The entry of a message that was read back; nil if the journal does not have it at that location.
+    private func warmed(
+        _ entry: QueueEntry, from fetch: JournalFetch, _ index: Int, isMissingAFailure: Bool
+    ) -> QueueEntry? {
+        if isMissingAFailure { return classic.warmed(entry, from: fetch, index) }
+        // Compaction may have moved an unacknowledged message, so a missing record is not a disk failure.
+        return try? classic.found(entry, in: fetch, index)
     }
 
     /// Sends a message, unless it has been sent.
@@ -168,21 +178,21 @@ final class MirrorSync {
     // MARK: Meanwhile
 
     /// Whether requeued messages wait to be sent.
-    var hasReturned: Bool { !givenBack.isEmpty }
+    var hasReturned: Bool { !requeued.isEmpty }
 
     /// A message has been requeued.
     func returned(_ entry: QueueEntry) {
-        if !hasSeenHeld { settled.insert(entry.sequence) }
+        if !hasSentUnacked { settled.insert(entry.sequence) }
         guard entry.isCold else { return copy(entry) }
         guard entry.arrival <= session.predatesThrough, !copied.contains(entry.sequence) else { return }
         // It is among the ready messages now, which may have been read already.
-        givenBack.append(entry)
+        requeued.append(entry)
         leader.noteSending()
     }
 
     func ended(_ sequence: UInt64) {
         copied.remove(sequence)
-        if !hasSeenHeld { settled.insert(sequence) }
+        if !hasSentUnacked { settled.insert(sequence) }
     }
 
     func purged(_ ranges: [ClosedRange<UInt64>]) {

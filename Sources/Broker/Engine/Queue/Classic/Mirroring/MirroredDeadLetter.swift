@@ -1,19 +1,21 @@
 internal import WarrenJournal
 
-/// The end of a message that a mirrored queue has dead-lettered.
+/// The pending removal of a message that a mirrored queue has dead-lettered.
 ///
 /// If the queue's mirrors dropped the message at once, a crash of this node could lose both the message and the dead
-/// letter. So they keep the message until the dead letter is on this node's disk and with the mirrors of its queues.
+/// letter. So they keep the message until the dead letter is on this node's disk and on the mirrors of its target
+/// queues.
 final class MirroredDeadLetter {
     private let sequence: UInt64
     private let queue: Queue
     private let leader: MirrorLeader
-    /// The dead letter, with a reference to its record.
+    /// The dead letter. Its record is retained.
     private let letter: Publish
-    /// Leaders of the dead letter's queues whose mirrors may lack it, and the one whose mirrors are to have it next.
+    /// The leaders of the target queues whose mirrors may still lack the dead letter. `next` is the one currently
+    /// waited for.
     private var awaited: [MirrorLeader]
     private var next: MirrorLeader?
-    /// The commit that has rejected the message; nil if the message died otherwise.
+    /// The commit that has rejected the message; nil if it was dead-lettered for another reason.
     private let commit: TransactionEnd?
 
     init(of sequence: UInt64, in leader: MirrorLeader, as letter: Publish, commit: TransactionEnd?) {
@@ -25,8 +27,8 @@ final class MirroredDeadLetter {
         self.commit = commit
     }
 
-    /// The disk or the mirrors of a queue have the dead letter; `isDone` is false if another node leads that queue now
-    /// and may lack it.
+    /// Called when the dead letter is on disk, or on the mirrors of one target queue. `isDone` is false if another node
+    /// leads that queue now and may lack the dead letter.
     func goOn(isDone: Bool) {
         guard isDone else { return publishAgain() }
         next = awaited.popLast()
@@ -36,9 +38,9 @@ final class MirroredDeadLetter {
         if let commit { leader.wait(.commit(commit)) }
     }
 
-    /// Sends the dead letter to the queue's present leader, which may get it twice.
+    /// Sends the dead letter to the queue's current leader, which may get it twice.
     private func publishAgain() {
-        // Later, when this node has applied all changes of the metadata that came together.
+        // Wait until this node has applied all metadata changes that arrived together.
         leader.node.later(
             .control { [self] node in
                 // If another node leads the message's own queue too, it has the message, and no dead letter is needed.

@@ -1,7 +1,8 @@
 internal import WarrenAMQP
 internal import WarrenRaft
 
-/// The mirrored queues that a node leads or mirrors, and the metadata changes that it requests when nodes come and go.
+/// The mirrored queues that a node leads or mirrors, and the metadata changes that it requests when nodes go down or
+/// come back.
 final class Mirrors {
     /// A frame from a leader that refers to metadata which this node has not applied yet.
     private struct Waiting {
@@ -14,24 +15,24 @@ final class Mirrors {
     unowned(unsafe) let node: Node
     unowned(unsafe) let member: ClusterMember
     private var lastSession: UInt64
-    /// When to review the mirrors of all queues; nil while nothing need change.
+    /// When to review the mirrors of all queues; nil while no review is needed.
     private var reviewAt: UInt64?
     /// The requested changes and when they were requested, so that they are not repeated at once.
-    private var asked: [MirrorChange: UInt64] = [:]
-    /// From when each other node counts as down if it is not up.
+    private var requestedAt: [MirrorChange: UInt64] = [:]
+    /// For each other node, the time from which it counts as down unless it is connected.
     private var downFrom: [UInt32: UInt64]
     /// Other nodes that were stopped cleanly, with their incarnations.
     private var stopped: [QueueHome] = []
     private var sending: [MirrorLeader] = []
     private var acknowledging: [Mirror] = []
     private var waiting: [UInt64: [Waiting]] = [:]
-    private var mayFeed = false
+    private var mayDispatchWaiting = false
     private var seenIndex: UInt64 = 0
-    /// A pass of `disownDeliveries` is under way, and another one must follow.
+    /// Whether a pass of `disownDeliveries` is under way, and whether another one must follow.
     private var isDisowning = false
     private var mustDisownAgain = false
-    /// How many queues each node leads or mirrors, and will once they are placed. Counted at most once a tick, when a
-    /// queue needs another mirror.
+    /// How many queues each node leads or mirrors, including mirrors that are about to be placed. Counted at most once
+    /// per tick, when a queue needs another mirror.
     private var load: [UInt32: Int]?
     /// Whether the queues have been restored from the journal.
     private(set) var isRestored = false
@@ -93,7 +94,7 @@ final class Mirrors {
     func caughtUp() {
         if !isRestored {
             isRestored = true
-            mayFeed = true
+            mayDispatchWaiting = true
             for queue in mirroredQueues { queue.beginMirroring() }
         }
         review()
@@ -110,7 +111,7 @@ final class Mirrors {
                     Waiting(peer: peer, kind: frame.kind, payload: Array(frame.payload)))
                 return
             }
-            try give(frame.kind, frame.group, frame.payload, header, from: peer)
+            try dispatch(frame.kind, frame.group, frame.payload, header, from: peer)
         case .mirrorRefused:
             guard let leader = node.queue(id: frame.group)?.mirrorLeader, header.epoch > leader.epoch else { return }
             leader.superseded()
@@ -121,7 +122,7 @@ final class Mirrors {
     }
 
     /// Hands a leader's frame to the mirror.
-    private func give(
+    private func dispatch(
         _ kind: ClusterFrame.Kind, _ id: UInt64, _ payload: UnsafeRawBufferPointer, _ header: MirrorHeader,
         from peer: UInt32
     ) throws(ClusterFrame.Failure) {
@@ -133,15 +134,16 @@ final class Mirrors {
             }
             return
         }
-        // The metadata here knows this epoch, and only the leader that it names is obeyed.
+        // Accept frames only from the leader that this node's metadata names for the epoch.
         guard header.epoch == mirroring.epoch, mirroring.leader.node == peer, let mirror = queue.mirror else {
             return
         }
         try mirror.receive(kind, header, payload.dropFirst(MirrorHeader.byteCount), from: peer)
     }
 
-    private func feed() {
-        mayFeed = false
+    /// Hands the waiting frames to their mirrors, as far as this node's metadata has caught up.
+    private func dispatchWaiting() {
+        mayDispatchWaiting = false
         for id in waiting.keys.sorted() {
             var frames = waiting.removeValue(forKey: id) ?? []
             while let next = frames.first {
@@ -149,7 +151,7 @@ final class Mirrors {
                     // The header was readable when the frame came.
                     guard let header = MirrorHeader(payload), node.topology.index >= header.index else { return false }
                     do throws(ClusterFrame.Failure) {
-                        try give(next.kind, id, payload, header, from: next.peer)
+                        try dispatch(next.kind, id, payload, header, from: next.peer)
                     } catch {
                         member.linkReset(next.peer)
                     }
@@ -163,7 +165,7 @@ final class Mirrors {
     }
 
     /// A waiting frame may be usable now.
-    func noteFeeding() { mayFeed = true }
+    func noteFeeding() { mayDispatchWaiting = true }
 
     func noteSending(_ leader: MirrorLeader) { sending.append(leader) }
     func noteAcknowledging(_ mirror: Mirror) { acknowledging.append(mirror) }
@@ -180,10 +182,10 @@ final class Mirrors {
         sending.removeAll(keepingCapacity: true)
         for leader in leaders { leader.send() }
         if node.isMirrorBehind {
-            guard !mirroredQueues.contains(where: { ($0.mirrorLeader?.backlog ?? 0) > Limits.mirrorBacklogBytes / 2 })
-            else {
-                return
+            let isStillBehind = mirroredQueues.contains {
+                ($0.mirrorLeader?.backlog ?? 0) > Limits.mirrorBacklogBytes / 2
             }
+            guard !isStillBehind else { return }
             node.isMirrorBehind = false
             node.store.resumeWriters()
             if !node.alarms.isShort { node.resumeReading() }
@@ -192,13 +194,13 @@ final class Mirrors {
         }
     }
 
-    /// This node stops: waits for no mirror any more that has been sent everything.
+    /// This node is stopping: stops waiting for mirrors that have been sent everything.
     func nodeStops() { for queue in mirroredQueues { queue.mirrorLeader?.nodeStops() } }
 
     // MARK: Deliveries
 
-    /// Marks for good the deliveries that clients hold from earlier terms of this node as a queue's leader. Until then
-    /// their flag tells them only from those of the next term; see `QueueEntry.oddTerm`.
+    /// Permanently marks the deliveries that clients still hold from this node's earlier terms as a queue's leader.
+    /// Their flag alone distinguishes them only from deliveries of the following term; see `QueueEntry.oddTerm`.
     func disownDeliveries() {
         guard !isDisowning else { return mustDisownAgain = true }
         isDisowning = true
@@ -224,9 +226,9 @@ final class Mirrors {
 
     func advance() {
         load = nil
-        if mayFeed || seenIndex != node.topology.index, isRestored {
+        if mayDispatchWaiting || seenIndex != node.topology.index, isRestored {
             seenIndex = node.topology.index
-            feed()
+            dispatchWaiting()
         }
         guard member.isServing, let due = reviewAt, due <= node.now.nanoseconds else { return }
         reviewAt = nil
@@ -240,9 +242,9 @@ final class Mirrors {
                 changes += leader.wanted(at: time)
                 if leader.isUnsettled { isUnsettled = true }
             } else if queue.isLocal {
-                changes += begun(queue)
+                changes += initialChanges(for: queue)
             } else if let mirroring = queue.mirroring, mirroring.isMirrored, !member.isUp(mirroring.leader.node) {
-                // Only the leader of the metadata promotes a mirror. This node goes on looking, because it may become
+                // Only the leader of the metadata promotes a mirror. This node keeps checking, because it may become
                 // that leader.
                 isUnsettled = true
                 if mayPromote, isDown(mirroring.leader.node, at: time),
@@ -252,30 +254,30 @@ final class Mirrors {
                 }
             }
         }
-        ask(changes, at: time)
+        request(changes, at: time)
         if isUnsettled || !changes.isEmpty { reviewAt = reviewAt ?? time + Limits.mirrorReviewNanoseconds }
     }
 
-    private func ask(_ changes: [MirrorChange], at time: UInt64) {
+    private func request(_ changes: [MirrorChange], at time: UInt64) {
         // Requests that are no longer wanted are forgotten.
         var kept: [MirrorChange: UInt64] = [:]
         var fresh: [MirrorChange] = []
         for change in changes {
-            if let before = asked[change], before + Limits.mirrorRetryNanoseconds > time {
+            if let before = requestedAt[change], before + Limits.mirrorRetryNanoseconds > time {
                 kept[change] = before
             } else {
                 kept[change] = time
                 fresh.append(change)
             }
         }
-        asked = kept
+        requestedAt = kept
         for start in stride(from: 0, to: fresh.count, by: Limits.mirrorChanges) {
             member.metadata.propose(mirrors: Array(fresh[start..<min(fresh.count, start + Limits.mirrorChanges)]))
         }
     }
 
     /// The changes that give a queue its first mirrors, if its policy wants any.
-    private func begun(_ queue: Queue) -> [MirrorChange] {
+    private func initialChanges(for queue: Queue) -> [MirrorChange] {
         guard queue.mirrorPolicy != nil, let mirroring = queue.mirroring ?? queue.initialMirroring else { return [] }
         return placement(of: queue, mirroring).compactMap(upHome).map {
             MirrorChange(queue: queue.id, epoch: mirroring.epoch, kind: .added($0))
@@ -285,9 +287,9 @@ final class Mirrors {
     /// The next leader of a queue whose leader is down: the oldest mirror in sync that is up, preferably one that has
     /// not restarted since it was in sync. If there is none and the policy allows it, a mirror that is not in sync.
     func successor(in mirroring: QueueMirroring, of queue: Queue) -> QueueHome? {
-        let up = mirroring.inSync.compactMap { home in upHome(home.node).map { (home, $0) } }
-        if let same = up.first(where: { $0.0 == $0.1 }) { return same.1 }
-        if let started = up.first { return started.1 }
+        let up = mirroring.inSync.compactMap { home in upHome(home.node).map { (recorded: home, current: $0) } }
+        if let neverRestarted = up.first(where: { $0.recorded == $0.current }) { return neverRestarted.current }
+        if let restarted = up.first { return restarted.current }
         let isStopped = stopped.contains(mirroring.leader)
         guard let policy = queue.mirrorPolicy,
             isStopped ? policy.promotesUnsynchronisedOnShutdown : policy.promotesUnsynchronised
@@ -295,7 +297,7 @@ final class Mirrors {
         return mirroring.unsynchronised.lazy.compactMap { self.upHome($0.node) }.first
     }
 
-    /// If the policy names the nodes and the leader is none of them, a mirror in sync on a named node becomes the
+    /// If the policy names the nodes and the leader is not one of them, a mirror in sync on a named node becomes the
     /// leader (RabbitMQ, "Classic Queue Mirroring": "Nodes" policy and migrating leaders).
     func better(than leader: UInt32, of queue: Queue, _ mirroring: QueueMirroring) -> QueueHome? {
         guard case .nodes(let names)? = queue.mirrorPolicy?.mode, !names.contains(node.nodeName(leader)),
@@ -305,7 +307,7 @@ final class Mirrors {
         return next
     }
 
-    /// The nodes that should mirror a queue by its policy. Present mirrors are kept where the policy allows it.
+    /// The nodes that should mirror a queue by its policy. Existing mirrors are kept where the policy allows it.
     func placement(of queue: Queue, _ mirroring: QueueMirroring) -> [UInt32] {
         guard let policy = queue.mirrorPolicy else { return [] }
         return placement(policy, leader: mirroring.leader.node, known: mirroring.mirrors.map(\.node))

@@ -13,8 +13,8 @@ extension Node {
         queue.mirroringChanged(to: mirroring)
     }
 
-    /// A node has restarted: it no longer counts as a mirror of queues that it has lost, and may lose their lead. To be
-    /// called before the node's transient queues are deleted.
+    /// A node has restarted: it no longer counts as a mirror of the queues whose messages it has lost, and may stop
+    /// being their leader. Call this before the node's transient queues are deleted.
     ///
     /// - Parameter up: The other nodes that were up at that time.
     func mirrorsStarted(on started: QueueHome, up: [QueueHome], hasLostData: Bool, at index: UInt64) {
@@ -39,7 +39,7 @@ extension Node {
         }
     }
 
-    /// A queue has been declared, with mirrors or without.
+    /// A queue has been declared, with or without mirrors.
     func beginMirrors(of queue: Queue) {
         guard let cluster, queue.mayBeMirrored else { return }
         if let home = queue.settings.home, !queue.settings.mirrors.isEmpty {
@@ -69,7 +69,7 @@ extension Node {
                 text: "\(kept)\(requeued) unacked requeued"))
     }
 
-    /// Puts on the timeline which mirrors of a queue led here have gone, and which are in sync again.
+    /// Records on the timeline which mirrors of a queue led by this node were lost, and which are in sync again.
     func recordMirrors(of queue: Queue, _ old: QueueMirroring, _ new: QueueMirroring) {
         guard let recorder, let cluster, isServing else { return }
         func note(_ kind: ClusterTimeline.Event.Kind, _ home: QueueHome) {

@@ -10,7 +10,7 @@ extension Queue {
     /// The mirroring of a queue that has never had mirrors: its home leads alone.
     var initialMirroring: QueueMirroring? { settings.home.map { QueueMirroring(leader: $0, index: id) } }
 
-    /// Where its contents live.
+    /// The node that holds the queue's messages.
     var home: QueueHome? { mirroring?.leader ?? settings.home }
 
     /// Set if this node leads the queue and it has mirrors.
@@ -94,8 +94,8 @@ extension Queue {
         classic.dropRejected()
         classic.rotation.removeAll()
         switchLeader(to: leader)
-        // Consumers of other nodes' clients are cancelled, and their nodes take them to the new leader. Consumers of
-        // this node's clients are taken there below.
+        // Consumers of other nodes' clients are cancelled, and their nodes move them to the new leader.
+        // `reattachConsumers` moves the consumers of this node's clients.
         for consumer in subscribed where consumer.channel.connection.isRelay {
             consumer.channel.queueDeleted(under: consumer)
             node.noteDirty(consumer.channel.connection)
@@ -104,7 +104,8 @@ extension Queue {
         reattachConsumers()
     }
 
-    /// This mirror is promoted to leader. It delivers its copy, with the messages that clients of the old leader held.
+    /// This mirror is promoted to leader. It delivers from its copy, including the messages that clients of the old
+    /// leader held.
     private func becomeLeader(from old: QueueMirroring?) {
         guard let copy = storedOrNew() else { return }
         copy.mirror.take()?.end()
@@ -139,12 +140,13 @@ extension Queue {
     /// in the current leader's contents.
     @inline(__always)
     func isStale(_ entry: QueueEntry) -> Bool {
-        mirroring != nil && !isDeleted && (!isLocal || entry.flags & QueueEntry.oddTerm != termFlag)
+        guard mirroring != nil, !isDeleted else { return false }
+        return !isLocal || entry.flags & QueueEntry.oddTerm != termFlag
     }
 
     // MARK: Consumers
 
-    /// Whether a consumer goes on at the next leader when the queue's leader fails.
+    /// Whether a consumer moves to the next leader when the queue's leader fails.
     func keeps(_ consumer: Consumer) -> Bool {
         guard !isDeleted, mirroring?.isMirrored == true else { return false }
         // RabbitMQ, "Classic Queue Mirroring": cancellation of consumers.
@@ -152,7 +154,7 @@ extension Queue {
         return true
     }
 
-    /// A leader has accepted a consumer. If the leader has changed meanwhile, takes the consumer to the current one.
+    /// A leader has accepted a consumer. If the leader has changed meanwhile, moves the consumer to the current one.
     /// Another node does that for its own clients.
     func accepted(_ consumer: Consumer) {
         guard !consumer.channel.connection.isRelay, let relayed, keeps(consumer) else {
@@ -162,7 +164,8 @@ extension Queue {
         relayed.attach(consumer)
     }
 
-    /// Takes the consumers of this node's clients to the current leader, and the requests that wait for it.
+    /// Moves the consumers of this node's clients to the current leader, and retries the requests that were waiting for
+    /// it.
     func reattachConsumers() {
         guard let relayed else { return }
         for consumer in subscribed where !consumer.channel.connection.isRelay {

@@ -38,8 +38,8 @@ struct QueueMirroring: Hashable, Sendable {
     func isMirror(_ node: UInt32) -> Bool { mirrors.contains { $0.node == node } }
     func isInSync(_ node: UInt32) -> Bool { inSync.contains { $0.node == node } }
 
-    /// The arrivals of this epoch are higher than this. An arrival has room for 16,383 epochs; later leaders count on from
-    /// the last arrival that they know.
+    /// The arrivals of this epoch are higher than this. An arrival has room for 16,383 epochs; later leaders continue
+    /// from the last arrival that they know.
     var arrivalFloor: UInt64 { min(epoch, QueueEntry.arrival(of: .max) >> Self.epochShift) << Self.epochShift }
 
     // MARK: Changes
@@ -93,7 +93,7 @@ struct QueueMirroring: Hashable, Sendable {
         return after
     }
 
-    /// The leader is gone for good: the oldest mirror in sync becomes the leader. Nil if there is none.
+    /// The leader is gone permanently: the oldest mirror in sync becomes the leader. Nil if there is none.
     func succeeded(at index: UInt64) -> QueueMirroring? {
         guard let next = inSync.first else { return nil }
         var after = self
@@ -126,13 +126,12 @@ struct JoiningMirror: Hashable, Sendable {
 
 /// A change of a mirrored queue's leader or mirrors, applied only in the epoch that it was made for.
 struct MirrorChange: Hashable, Sendable {
-    /// The kinds of changes.
     enum Kind: Hashable, Sendable {
         /// A node becomes a mirror, with an empty copy.
         case added(QueueHome)
         /// A mirror has all messages.
         case synchronised(JoiningMirror)
-        /// A node is no mirror any more.
+        /// A node stops being a mirror.
         case lost(UInt32)
         /// A mirror becomes the leader. One that is not in sync may do so only if the policy allows it.
         case promoted(QueueHome)
@@ -164,14 +163,14 @@ extension QueueHome {
     static func list(from reader: inout WireReader) throws(WireError) -> [QueueHome] {
         var homes: [QueueHome] = []
         for _ in 0..<(try reader.readUInt8()) { homes.append(try QueueHome(from: &reader)) }
-        // No node twice.
+        // A node must not be listed twice.
         guard Set(homes.map(\.node)).count == homes.count else { throw .malformed }
         return homes
     }
 }
 
 extension QueueMirroring {
-    /// Sizes are in octets; a `QueueHome` has 12.
+    /// Encodes the leader and the mirrors. Sizes are in bytes; a `QueueHome` takes 12.
     ///
     ///     head             epoch 8 | index 8 | leader 12
     ///     in sync          count 1 | each home 12
@@ -199,14 +198,14 @@ extension QueueMirroring {
 }
 
 extension MirrorChange {
-    /// The fields:
+    /// Encodes the change:
     ///
-    ///     0   queue's id       8 octets
-    ///     8   epoch            8 octets
-    ///     16  kind             1 octet
-    ///     17  node             4 octets
-    ///     21  incarnation      8 octets
-    ///     29  index            8 octets   at which the node joined, or 0
+    ///     0   queue's id       8 bytes
+    ///     8   epoch            8 bytes
+    ///     16  kind             1 byte
+    ///     17  node             4 bytes
+    ///     21  incarnation      8 bytes
+    ///     29  index            8 bytes    at which the node joined, or 0
     func encode(into writer: inout WireWriter) {
         writer.write(queue)
         writer.write(epoch)

@@ -5,7 +5,7 @@
 /// quickly.
 struct HeldDeliveries: ~Copyable {
     private struct Block {
-        /// The sequences in it, divided by 32.
+        /// The block's first sequence, divided by 32.
         let number: UInt64
         /// Nil once nothing in it is held.
         var entries: UnsafeMutablePointer<QuorumEntry>?
@@ -14,13 +14,13 @@ struct HeldDeliveries: ~Copyable {
 
     private static var shift: UInt64 { 5 }
     private static var slotCount: Int { 32 }
-    /// Empty blocks that are tolerated before they are removed.
-    private static var maxDead: Int { 64 }
+    /// The number of empty blocks that may accumulate before they are removed.
+    private static var maxEmptyBlocks: Int { 64 }
 
     /// By ascending number. All blocks before `first` are empty, and others may be too.
     private var blocks: ContiguousArray<Block> = []
     private var first = 0
-    private var dead = 0
+    private var emptyBlockCount = 0
     private var spare: UnsafeMutablePointer<QuorumEntry>?
     private(set) var count = 0
 
@@ -31,7 +31,7 @@ struct HeldDeliveries: ~Copyable {
 
     /// Memory held, in bytes.
     var residentBytes: Int {
-        (blocks.count - dead + (spare == nil ? 0 : 1)) * Self.slotCount * MemoryLayout<QuorumEntry>.stride
+        (blocks.count - emptyBlockCount + (spare == nil ? 0 : 1)) * Self.slotCount * MemoryLayout<QuorumEntry>.stride
             + blocks.capacity * MemoryLayout<Block>.stride
     }
 
@@ -49,8 +49,8 @@ struct HeldDeliveries: ~Copyable {
         count &+= 1
     }
 
-    /// Takes out the delivery with the lowest sequence in a range, and moves the range's beginning behind it; nil when
-    /// there is none.
+    /// Removes the delivery with the lowest sequence in a range, and advances `sequence` past it. Returns nil if there
+    /// is none.
     @inline(__always)
     mutating func popFirst(from sequence: inout UInt64, through last: UInt64) -> QuorumEntry? {
         guard let (place, slot) = find(from: sequence, through: last), let entry = blocks[place].entries?[slot] else {
@@ -94,7 +94,7 @@ struct HeldDeliveries: ~Copyable {
 
     /// The first block of that number or a higher one.
     private func search(_ number: UInt64) -> Int {
-        // Nearly always no block in between was removed: then its place follows from its number.
+        // Usually no block in between has been removed, so the index follows from the block's number.
         let guess = number - blocks[first].number
         if guess < UInt64(blocks.count - first), blocks[first + Int(guess)].number == number {
             return first + Int(guess)
@@ -114,7 +114,7 @@ struct HeldDeliveries: ~Copyable {
         spare = nil
         if let last = blocks.indices.last, blocks[last].number == number {
             // The block was emptied before the last of its sequences came.
-            dead -= 1
+            emptyBlockCount -= 1
             blocks[last].entries = entries
         } else {
             blocks.append(Block(number: number, entries: entries))
@@ -125,16 +125,16 @@ struct HeldDeliveries: ~Copyable {
     private mutating func emptied(_ place: Int) {
         if spare == nil { spare = blocks[place].entries } else { blocks[place].entries?.deallocate() }
         blocks[place].entries = nil
-        dead += 1
+        emptyBlockCount += 1
         while first < blocks.count, blocks[first].entries == nil { first += 1 }
         if first == blocks.count {
-            blocks.removeAll(keepingCapacity: blocks.count <= Self.maxDead)
+            blocks.removeAll(keepingCapacity: blocks.count <= Self.maxEmptyBlocks)
             first = 0
-            dead = 0
-        } else if dead > Self.maxDead, dead > blocks.count / 2 {
+            emptyBlockCount = 0
+        } else if emptyBlockCount > Self.maxEmptyBlocks, emptyBlockCount > blocks.count / 2 {
             blocks.removeAll { $0.entries == nil }
             first = 0
-            dead = 0
+            emptyBlockCount = 0
         }
     }
 }

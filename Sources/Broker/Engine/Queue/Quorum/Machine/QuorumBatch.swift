@@ -3,15 +3,15 @@ internal import WarrenBasics
 /// A batch of commands for a quorum queue: the payload of one entry in the queue's log. The node that sends the
 /// commands writes it.
 ///
-///     0   node             4 octets   where it comes from, 0 for the leader itself
-///     4   count            4 octets   of commands
-///     8   incarnation      8 octets   of that node
-///     16  first number     8 octets   of the first command; each has the next number, from 1 in every incarnation
-///     24  floor            8 octets   the node has the answers of all commands below
-///     32  time             8 octets   milliseconds, written by the leader before it proposes
+///     0   node             4 bytes    where it comes from, 0 for the leader itself
+///     4   count            4 bytes    of commands
+///     8   incarnation      8 bytes    of that node
+///     16  first number     8 bytes    of the first command; each has the next number, from 1 in every incarnation
+///     24  floor            8 bytes    the node has the answers of all commands below
+///     32  time             8 bytes    milliseconds, written by the leader before it proposes
 ///     40  commands
 ///
-/// The commands, with sizes in octets:
+/// The commands, with sizes in bytes:
 ///
 ///     every command  kind 1 | flags 1 | small 2 | size 4
 ///     enqueue        size of the message; with the flag `expires` the milliseconds that it lives 8; then the message
@@ -28,7 +28,7 @@ internal import WarrenBasics
 ///     prepare        size: number of ranges; consumer 8, ranges as for settle, ascending, then the transaction 8
 ///     abort          `PreparedName` 16
 ///
-/// Numbers are little-endian. A message lies here as the journal holds it (`MessageRecord`).
+/// Numbers are little-endian. A message is stored in the journal's format (`MessageRecord`).
 struct QuorumBatch {
     static let headerBytes = 40
     static let commandBytes = 8
@@ -38,10 +38,10 @@ struct QuorumBatch {
     /// A batch that is larger takes no more commands. So it holds one large message at most, and fits into a frame
     /// between nodes.
     static let fullBytes = 1_048_576
-    /// Numbers of commands stay below, so that none overflows.
+    /// Command numbers stay below this limit, so that arithmetic on them cannot overflow.
     static let numberLimit: UInt64 = 1 << 62
 
-    /// The kind of a command, in its first octet.
+    /// The kind of a command, in its first byte.
     enum Kind: UInt8 {
         case enqueue = 1
         case attach, detach, end, settle, get, purge, deleteIf
@@ -55,7 +55,7 @@ struct QuorumBatch {
         case prepare, abort
     }
 
-    /// The second octet.
+    /// The flags of a command, in its second byte. Their meaning depends on the kind.
     enum Flags {
         static let persistent: UInt8 = 1
         static let expires: UInt8 = 2
@@ -91,7 +91,7 @@ struct QuorumBatch {
     static func ofLeader() -> QuorumBatch { QuorumBatch(node: 0, incarnation: 0, first: 1, floor: 1) }
 
     var isEmpty: Bool { count == 0 }
-    /// Bytes so far.
+    /// The current size of the batch, in bytes.
     var byteCount: Int { bytes.count }
 
     /// The complete batch. The leader writes the time later.
@@ -102,7 +102,7 @@ struct QuorumBatch {
         return whole
     }
 
-    /// Writes the leader's time into a batch; false where it is too short to be one.
+    /// Writes the leader's time into a batch; returns false if the bytes are too short to be a batch.
     static func stampTime(_ milliseconds: UInt64, in batch: inout [UInt8]) -> Bool {
         guard batch.count >= headerBytes else { return false }
         batch.overwrite(milliseconds, at: timeOffset)
@@ -146,7 +146,7 @@ struct QuorumBatch {
     /// A consumer takes no more deliveries and keeps what it holds, up to the last sequence that has reached its client.
     mutating func detach(_ consumer: UInt64, delivered last: UInt64? = nil) { end(.detach, consumer, last) }
 
-    /// A consumer ends: its deliveries are requeued. Those behind the last sequence that has reached its client do not
+    /// A consumer ends: its deliveries are requeued. Those after the last sequence that has reached its client do not
     /// count as returned.
     mutating func end(_ consumer: UInt64, delivered last: UInt64? = nil) { end(.end, consumer, last) }
 
@@ -211,13 +211,13 @@ struct QuorumBatch {
     /// Carries only the time, so that messages can expire; from the leader only.
     mutating func tick() { begin(.tick) }
 
-    /// The queue has other limits from here on; from the leader only.
+    /// Sets new limits for the queue; from the leader only.
     mutating func limit(_ limits: QuorumLimits) {
         begin(.limit)
         limits.append(to: &bytes)
     }
 
-    /// Dead letters up to a number have arrived where they go; from the leader only.
+    /// Dead letters up to a number have reached their targets; from the leader only.
     mutating func deadLettersTaken(upTo number: UInt64) {
         begin(.deadLettersTaken)
         bytes.appendNumber(number)
@@ -241,8 +241,8 @@ struct QuorumBatch {
 /// How deliveries are settled.
 enum QuorumSettlement: UInt8 {
     case ack = 0
-    /// Back into the queue.
+    /// Returned to the queue.
     case requeue = 1
-    /// Rejected for good: dropped or dead-lettered.
+    /// Rejected without requeueing: dropped or dead-lettered.
     case discard = 2
 }

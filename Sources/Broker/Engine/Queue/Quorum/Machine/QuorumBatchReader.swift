@@ -8,13 +8,13 @@ struct QuorumBatchHeader {
     let floor: UInt64
     let time: UInt64
 
-    /// The number behind that of the last command.
+    /// The number that follows the last command's.
     var end: UInt64 { first + UInt64(count) }
 
     /// Nil if the bytes are malformed.
     init?(_ batch: UnsafeRawBufferPointer) {
         var reader = ByteReader(batch)
-        // Places in a batch are kept in 32 bits.
+        // Offsets in a batch are stored in 32 bits.
         guard batch.count <= Int(UInt32.max), let node = reader.uint32(), let count = reader.uint32(),
             let incarnation = reader.uint64(), let first = reader.uint64(), let floor = reader.uint64(),
             let time = reader.uint64(), first >= 1, first < QuorumBatch.numberLimit
@@ -28,20 +28,20 @@ struct QuorumBatchHeader {
     }
 }
 
-/// One command of a batch, in place.
+/// One command of a batch. It refers to the batch's bytes without copying them.
 struct QuorumCommand {
     let kind: QuorumBatch.Kind
     let flags: UInt8
     let small: UInt16
     let size: UInt32
-    /// Where the data after the first 8 octets is in the batch, and its size.
+    /// Where the data after the first 8 bytes is in the batch, and its size.
     let offset: Int
     let byteCount: Int
 
-    /// The place after its last octet.
+    /// The offset after its last byte.
     var end: Int { offset + byteCount }
 
-    /// Reads the command at a place; nil if it is malformed or incomplete.
+    /// Reads the command at an offset; nil if it is malformed or incomplete.
     @inline(__always)
     init?(_ batch: UnsafeRawBufferPointer, at place: Int) {
         var reader = ByteReader(batch, at: place)
@@ -72,13 +72,13 @@ struct QuorumCommand {
     @inline(__always)
     func number(_ batch: UnsafeRawBufferPointer) -> UInt64 { batch.dropFirst(offset).firstNumber ?? 0 }
 
-    /// Reads the fields behind the first one. `init` has checked that they are there.
+    /// Reads the fields after the first one. `init` has checked that they are there.
     @inline(__always)
     private func laterFields(_ batch: UnsafeRawBufferPointer, skipping bytes: Int = 0) -> ByteReader {
         ByteReader(batch, at: offset + 8 + bytes)
     }
 
-    /// The fields of an `attach` behind its consumer.
+    /// The fields of an `attach` that follow its consumer.
     func priorityAndTag(_ batch: UnsafeRawBufferPointer) -> (priority: Int32, tag: [UInt8]) {
         var reader = laterFields(batch)
         return (Int32(bitPattern: reader.uint32() ?? 0), Array(reader.rest.prefix(Int(small))))
@@ -89,8 +89,8 @@ struct QuorumCommand {
         laterFields(batch, skipping: Int(size) * QuorumBatch.rangeBytes).rest.firstNumber ?? 0
     }
 
-    /// The last sequence that has reached the client of a consumer that is detached or ends. In logs of earlier versions
-    /// all count.
+    /// The last sequence that has reached the client of a consumer that is detached or ends. In logs of earlier
+    /// versions, all deliveries count as having reached it.
     func lastDelivered(_ batch: UnsafeRawBufferPointer) -> UInt64 {
         flags & QuorumBatch.Flags.delivered != 0 ? laterFields(batch).rest.firstNumber ?? 0 : .max
     }

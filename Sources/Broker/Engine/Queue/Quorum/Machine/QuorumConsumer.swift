@@ -6,7 +6,7 @@ final class QuorumConsumer: Ranked {
     /// The consumer's id, which its node has chosen.
     let id: UInt64
     let tag: [UInt8]
-    /// Most deliveries unsettled at once; 0 means no limit.
+    /// The maximum number of unsettled deliveries; 0 means no limit.
     let prefetch: UInt32
     let isExclusive: Bool
     let isAutomaticAck: Bool
@@ -15,7 +15,7 @@ final class QuorumConsumer: Ranked {
     let isForGets: Bool
 
     @exclusivity(unchecked) var isCancelled = false
-    /// In the rotation of consumers that can take a delivery.
+    /// Whether it is in the rotation of consumers that can take a delivery.
     @exclusivity(unchecked) var isInRotation = false
     /// The sequence of its next delivery.
     @exclusivity(unchecked) var nextSequence: UInt64 = 1

@@ -2,14 +2,14 @@
 ///
 /// One value is reused for many entries: `removeAll` keeps the memory.
 struct QuorumEffects {
-    /// A node's command.
+    /// Identifies a command by its node, incarnation and number.
     struct Place: Hashable {
         let node: UInt32
         let incarnation: UInt64
         let number: UInt64
     }
 
-    /// A message: where it lies in one of `batches`.
+    /// The location of a message in one of `batches`.
     struct Message: Hashable {
         let batch: UInt32
         let offset: UInt32
@@ -41,7 +41,8 @@ struct QuorumEffects {
     private(set) var gaps: [Place] = []
     private(set) var deliveries: [Delivery] = []
     private(set) var answers: [Answer] = []
-    /// Consumers that the queue has ended because their node was taken for dead. If the node lives, it must know.
+    /// Consumers that the queue has ended because their node was considered down. If the node is in fact alive, it must
+    /// be told.
     private(set) var ended: [(node: UInt32, incarnation: UInt64, consumer: UInt64)] = []
     /// The batches that contain the messages.
     private(set) var batches: [[UInt8]] = []
@@ -86,7 +87,7 @@ struct QuorumEffects {
     mutating func gap(_ place: Place) { gaps.append(place) }
     mutating func answer(_ answer: Answer) { answers.append(answer) }
 
-    /// Without the pseudo-consumers: their node learns it with its next `basic.get`.
+    /// Records that consumers have ended. Skips `basic.get` pseudo-consumers; their node finds out on its next get.
     mutating func end(_ consumers: ContiguousArray<QuorumConsumer>) {
         // order-free: an array
         for consumer in consumers where !consumer.isForGets {
@@ -124,22 +125,22 @@ enum QuorumAnswer: UInt8 {
     case inExclusiveUse
     /// The node has a consumer with that id already. For a `get`: that consumer is not a pseudo-consumer.
     case consumerExists
-    /// The delivery's sequence, and how many messages are ready behind it.
+    /// A `get` found a message. The values are the delivery's sequence and the number of ready messages left.
     case got
-    /// No message to get.
+    /// A `get` found the queue empty.
     case empty
-    /// How many messages were removed.
+    /// The queue was purged. The value is the number of messages removed.
     case purged
-    /// How many messages are ready.
+    /// The queue may be deleted. The value is the number of ready messages.
     case mayDelete
-    /// How many messages are ready.
+    /// The queue must not be deleted because it has messages. The value is the number of ready messages.
     case notEmpty
-    /// How many consumers there are.
+    /// The queue must not be deleted because it has consumers. The value is their number.
     case inUse
-    /// The command was applied, but since then the leader took the node for dead: the answer is lost, and the consumer
-    /// is gone.
+    /// The command was applied, but since then the leader has considered the node down: the answer is lost, and the
+    /// consumer is gone.
     case forgotten
-    /// How many of the transaction's deliveries are missing.
+    /// The queue keeps the deliveries of a transaction. The value is the number of those that were missing.
     case prepared
 }
 

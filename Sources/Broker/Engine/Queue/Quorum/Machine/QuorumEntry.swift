@@ -1,6 +1,6 @@
 /// A message in a quorum queue: where its bytes are, and its state.
 struct QuorumEntry: BitwiseCopyable {
-    /// The batch's slot in the machine's table, and the place of the message in the batch.
+    /// The batch's slot in the machine's table, and the offset of the message in the batch.
     let batch: UInt32
     let offset: UInt32
     let byteCount: UInt32
@@ -8,7 +8,7 @@ struct QuorumEntry: BitwiseCopyable {
     let bodyBytes: UInt32
     /// When it expires, in milliseconds of the log's time; `never` for most.
     let expiry: UInt64
-    /// How often a consumer has given the message back.
+    /// How often a consumer has returned the message.
     var deliveryCount: UInt32 = 0
     let flags: UInt32
 
@@ -28,7 +28,11 @@ struct QuorumEntry: BitwiseCopyable {
         QuorumDropReason(rawValue: UInt8(truncatingIfNeeded: flags >> Self.reasonShift))
     }
     /// Whether the flags are valid.
-    var isPlausible: Bool { flags & ~Self.persistent == 0 || (dropReason != nil && flags >> 16 == 0) }
+    var isPlausible: Bool {
+        if flags & ~Self.persistent == 0 { return true }
+        // Otherwise it must be a dead letter, with no bits set above its reason.
+        return dropReason != nil && flags >> 16 == 0
+    }
 }
 
 /// The batches that contain the messages. A batch stays as long as one of its messages is needed.

@@ -1,21 +1,21 @@
 internal import WarrenBasics
 
 /// The limits of a quorum queue, from its arguments and its policy. They are the same on every member: the queue begins
-/// with those of its declaration, and others come through its log (`QuorumBatch.limit`).
+/// with those of its declaration, and later changes come through its log (`QuorumBatch.limit`).
 struct QuorumLimits: Hashable {
-    /// Most ready messages.
+    /// The maximum number of ready messages.
     var maxLength: Int?
-    /// Most bytes of ready bodies.
+    /// The maximum total size of the bodies of ready messages, in bytes.
     var maxBytes: Int?
-    /// Over a length limit new messages are refused; otherwise the oldest messages are dropped.
+    /// Whether a full queue refuses new messages instead of dropping the oldest ones.
     var rejectsPublishes = false
-    /// Milliseconds that messages live.
+    /// The time to live of messages, in milliseconds.
     var messageTTL: UInt64?
     /// How often a message may come back (RabbitMQ, "Quorum Queues": poison message handling).
     var deliveryLimit: UInt32?
     /// Whether messages that are dropped go to a dead-letter exchange.
     var deadLetters = false
-    /// Whether dead letters stay until a queue takes them. They count for the length limit meanwhile.
+    /// Whether dead letters stay until a queue takes them. They count towards the length limit meanwhile.
     var keepsDeadLetters = false
     /// Whether only one consumer at a time gets deliveries. It never changes.
     var hasSingleActiveConsumer = false
@@ -23,7 +23,8 @@ struct QuorumLimits: Hashable {
     /// may lag behind, and must not bring back earlier limits.
     var metadataIndex: UInt64 = 0
 
-    /// Whether the limits are not final yet. Meanwhile no message overflows or is delivered too often.
+    /// Whether the limits are not final yet. Until they are, no message is dropped because of the length limit or the
+    /// delivery limit.
     var isSuspended = false
 
     var limitsLength: Bool { maxLength != nil || maxBytes != nil }
@@ -37,18 +38,20 @@ struct QuorumLimits: Hashable {
 }
 
 extension QuorumLimits {
-    /// Octets of the encoding:
+    /// The size of the encoded limits, in bytes:
     ///
-    ///     0   flags            2 octets   which of the numbers there are, and the switches
-    ///     2   metadata index   6 octets
-    ///     8   numbers          8 octets each
+    ///     0   flags            2 bytes    which of the numbers there are, and the switches
+    ///     2   metadata index   6 bytes
+    ///     8   numbers          8 bytes each
     static let byteCount = 40
     private static let flagBits: UInt64 = 16
+    /// The first flag that this version does not know.
+    private static let firstUnknownFlag: UInt16 = 1024
     private static var numbers: [(flag: UInt64, path: WritableKeyPath<QuorumLimits, UInt64?>)] {
         [(1, \.lengthNumber), (2, \.bytesNumber), (4, \.messageTTL), (8, \.deliveryNumber)]
     }
-    /// Until version 0.1 `deadLetters` had the flag 32. That one must not count any more: messages that were dropped
-    /// under it had been dead-lettered at once.
+    /// Until version 0.1 `deadLetters` had the flag 32. That flag must now be ignored, because messages that were
+    /// dropped while it was set were dead-lettered immediately.
     private static var switches: [(flag: UInt64, path: WritableKeyPath<QuorumLimits, Bool>)] {
         [
             (16, \.rejectsPublishes), (64, \.deadLetters), (128, \.hasSingleActiveConsumer), (256, \.keepsDeadLetters),
@@ -83,7 +86,8 @@ extension QuorumLimits {
     /// Nil if the bytes are malformed.
     init?(_ bytes: UnsafeRawBufferPointer) {
         var reader = ByteReader(bytes)
-        guard bytes.count == Self.byteCount, let flags = reader.uint64(), UInt16(truncatingIfNeeded: flags) < 1024
+        guard bytes.count == Self.byteCount, let flags = reader.uint64(),
+            UInt16(truncatingIfNeeded: flags) < Self.firstUnknownFlag
         else { return nil }
         metadataIndex = flags >> Self.flagBits
         for (flag, path) in Self.numbers {

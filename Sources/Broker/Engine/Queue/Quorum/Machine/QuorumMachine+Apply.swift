@@ -130,7 +130,8 @@ extension QuorumMachine {
         effects.answer(QuorumEffects.Answer(place: place, kind: kind, value: value, second: second))
     }
 
-    /// A node has sent a command again that was applied, because it has no answer: repeats the answer.
+    /// Repeats the answer to a command that was applied already. The node has sent the command again because it
+    /// received no answer.
     private func answerAgain(
         _ command: QuorumCommand, _ bytes: UnsafeRawBufferPointer, _ number: UInt64, of origin: QuorumOrigin,
         effects: inout QuorumEffects
@@ -148,7 +149,7 @@ extension QuorumMachine {
             {
                 effects.deliver(found.entry, in: batches, to: consumer, found.sequence)
             }
-        // Refusals are told with every confirm.
+        // Refusals are reported with every confirm.
         case .enqueue, .detach, .end, .settle, .nodeDown, .tick, .limit, .deadLettersTaken, .transactions, .abort: break
         }
     }
@@ -163,7 +164,7 @@ extension QuorumMachine {
         let bodyBytes = command.bodyBytes(bytes)
         let needsRoom = command.flags & QuorumBatch.Flags.needsRoom != 0
         if refuses(bodyBytes: Int(bodyBytes), needsRoom: needsRoom) {
-            // A dead letter that waits for room comes again.
+            // A dead letter that waits for room will be offered again, so it does not count as refused.
             if !needsRoom { totals.refused &+= 1 }
             return origin.store(QuorumOrigin.Stored(number: number, kind: nil, value: 0, second: 0))
         }
@@ -192,11 +193,11 @@ extension QuorumMachine {
         let lifetime = min(limits.messageTTL ?? .max, own ?? .max)
         hasExpiring = true
         // A message with TTL 0 still reaches a consumer that waits.
-        let (expiry, isBeyond) = now.addingReportingOverflow(max(lifetime, 1))
-        return isBeyond ? QuorumEntry.never : expiry
+        let (expiry, didOverflow) = now.addingReportingOverflow(max(lifetime, 1))
+        return didOverflow ? QuorumEntry.never : expiry
     }
 
-    /// Drops all ready messages and kept dead letters, and returns how many they were.
+    /// Drops all ready messages and kept dead letters, and returns how many there were.
     private mutating func purge() -> Int {
         let count = readyCount + keptCount
         deadLettersTaken(upTo: deadLettersTaken + UInt64(keptCount))

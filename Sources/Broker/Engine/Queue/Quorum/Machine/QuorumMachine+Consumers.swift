@@ -1,5 +1,8 @@
-/// Consumers: their deliveries and settlements, and how they come and go.
+/// Consumers: their deliveries and settlements, and how they subscribe and end.
 extension QuorumMachine {
+    /// Up to this many cancelled consumers are simply left in the rotation until their turn.
+    private static var maxCancelledInRotation: Int { 64 }
+
     // MARK: Deliveries
 
     /// Delivers messages to the consumers in turn, until messages or credit run out. Then drops messages over the
@@ -22,7 +25,7 @@ extension QuorumMachine {
             }
             if hasExpiring { dropExpired() }
             guard let entry = removeHead() else { return }
-            give(entry, to: consumer, effects: &effects)
+            assign(entry, to: consumer, effects: &effects)
             if consumer.isAutomaticAck { totals.deliveredNoAck &+= 1 } else { totals.delivered &+= 1 }
             if !consumer.hasCredit {
                 leaveRotation(consumer)
@@ -39,7 +42,7 @@ extension QuorumMachine {
     }
 
     @inline(__always)
-    private mutating func give(_ entry: QuorumEntry, to consumer: QuorumConsumer, effects: inout QuorumEffects) {
+    private mutating func assign(_ entry: QuorumEntry, to consumer: QuorumConsumer, effects: inout QuorumEffects) {
         let sequence = consumer.nextSequence
         consumer.nextSequence &+= 1
         consumer.held.append(entry, sequence)
@@ -72,7 +75,7 @@ extension QuorumMachine {
         if known == nil { origin.add(consumer) }
         if isAutomaticAck { totals.gotNoAck &+= 1 } else { totals.got &+= 1 }
         let sequence = consumer.nextSequence
-        give(entry, to: consumer, effects: &effects)
+        assign(entry, to: consumer, effects: &effects)
         answer(number, of: origin, .got, sequence, UInt64(readyCount), effects: &effects)
     }
 
@@ -165,7 +168,8 @@ extension QuorumMachine {
     /// Whether a consumer gets deliveries: it is not cancelled, and does not wait for the single active one.
     @inline(__always)
     func isActive(_ consumer: QuorumConsumer) -> Bool {
-        consumer.isListed && (!limits.hasSingleActiveConsumer || succession.first === consumer)
+        guard consumer.isListed else { return false }
+        return !limits.hasSingleActiveConsumer || succession.first === consumer
     }
 
     /// A consumer takes no more deliveries.
@@ -181,7 +185,7 @@ extension QuorumMachine {
         guard consumer.isInRotation else { return }
         // The consumer leaves the rotation at its next turn, or together with the others when many are cancelled.
         cancelledInRotation += 1
-        if cancelledInRotation > 64, cancelledInRotation > rotation.count / 2 {
+        if cancelledInRotation > Self.maxCancelledInRotation, cancelledInRotation > rotation.count / 2 {
             rotation.removeAll { $0.isCancelled }
             cancelledInRotation = 0
         }
@@ -206,7 +210,7 @@ extension QuorumMachine {
         while let entry = consumer.held.popFirst(from: &next, through: .max) {
             unackedCount &-= 1
             unackedBytes &-= Int(entry.bodyBytes)
-            // `next` is behind the entry now.
+            // `next` has been advanced past the entry.
             takeBack(entry, toEnd: false, next - 1 > last ? .lost : cause)
         }
     }

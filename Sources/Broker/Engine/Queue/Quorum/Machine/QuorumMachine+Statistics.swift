@@ -1,4 +1,4 @@
-/// What management shows of a quorum queue.
+/// What the management API reports about a quorum queue.
 extension QuorumMachine {
     struct ListedConsumer: Hashable {
         let node: UInt32
@@ -12,7 +12,8 @@ extension QuorumMachine {
         var isActive = true
     }
 
-    /// Consumers that are not cancelled, at most `limit`, by node and then as they came.
+    /// Consumers that are not cancelled, at most `limit`, sorted by node and then in the order in which they
+    /// subscribed.
     func consumers(limit: Int = .max) -> [ListedConsumer] {
         var listed: [ListedConsumer] = []
         for origin in origins {

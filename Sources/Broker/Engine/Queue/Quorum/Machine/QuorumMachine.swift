@@ -1,7 +1,7 @@
 internal import DequeModule
 
-/// The contents and consumers of a quorum queue as a function of its log: the same entries in the same order make the
-/// same state, and the same effects, on every member.
+/// The contents and consumers of a quorum queue as a function of its log: the same entries in the same order produce
+/// the same state, and the same effects, on every member.
 ///
 ///     var machine = QuorumMachine(limits: limits)
 ///     guard machine.apply(entry.payload.bytes, effects: &effects) else { … }   // no batch: nothing changed
@@ -9,7 +9,7 @@ internal import DequeModule
 ///     effects.removeAll()
 ///
 /// It has no clock (a batch carries the leader's time) and does not know who leads. A consumer keeps its deliveries
-/// when the leader changes; the new leader sends those again that may have been lost (`redeliver`).
+/// when the leader changes; the new leader resends those that may have been lost (`redeliver`).
 ///
 /// After each command waiting consumers get messages, so the result does not depend on how commands are divided into
 /// batches, except for the time that a batch carries. The order is that of RabbitMQ 3.10: messages that come back from
@@ -20,7 +20,7 @@ struct QuorumMachine: ~Copyable {
 
     /// Messages that were never delivered, or were requeued to the end.
     var ready = EntryRing<QuorumEntry>()
-    /// Messages that came back, which go first.
+    /// Messages that came back from consumers. They are delivered first.
     var returned = EntryRing<QuorumEntry>()
     /// Dropped messages that stay until they have arrived where the dead-letter exchange sends them, in the order of
     /// their numbers; and the number of the last one that has arrived.
@@ -32,7 +32,8 @@ struct QuorumMachine: ~Copyable {
     /// Consumers with credit, by priority and in round-robin order, and how many of them have been cancelled since.
     var rotation: Deque<QuorumConsumer> = []
     var cancelledInRotation = 0
-    /// With a single active consumer: that one, and then the others in the order in which they came.
+    /// If the queue has a single active consumer, that consumer followed by the others in the order in which they
+    /// subscribed.
     var succession: Deque<QuorumConsumer> = []
     /// The log's time in milliseconds, which never goes back.
     var now: UInt64 = 0
@@ -65,7 +66,7 @@ struct QuorumMachine: ~Copyable {
         return head.expiry
     }
 
-    /// About as many bytes as a snapshot would have.
+    /// The approximate size of a snapshot, in bytes.
     var liveBytes: Int {
         var bytes = messageBytes + (readyCount + unackedCount + deadLetters.count) * QuorumSnapshot.entryBytes
         for origin in origins {
@@ -95,8 +96,8 @@ struct QuorumMachine: ~Copyable {
         return origin.stored.filter { $0.kind == nil && $0.number <= place.number }.map(\.number)
     }
 
-    /// The state of the node that a batch comes from, begun anew for a new incarnation; nil if that incarnation is
-    /// over.
+    /// Returns the state of the node that sent a batch, after resetting it if the incarnation is new. Returns nil if
+    /// the batch is from an earlier incarnation.
     mutating func enter(_ header: QuorumBatchHeader, effects: inout QuorumEffects) -> QuorumOrigin? {
         guard let known = origin(header.node) else {
             let new = QuorumOrigin(node: header.node, incarnation: header.incarnation)
@@ -114,12 +115,16 @@ struct QuorumMachine: ~Copyable {
 
     // MARK: Messages
 
-    var head: QuorumEntry? { returned.isEmpty ? (ready.isEmpty ? nil : ready.first) : returned.first }
+    var head: QuorumEntry? {
+        if !returned.isEmpty { return returned.first }
+        return ready.isEmpty ? nil : ready.first
+    }
 
     /// Dead letters that count as messages of the queue; see `QuorumLimits.keepsDeadLetters`.
     var keptCount: Int { limits.keepsDeadLetters ? deadLetters.count : 0 }
 
-    /// Whether the queue refuses one more message. With `needsRoom` it does so also if it would drop its oldest one.
+    /// Whether the queue refuses one more message. With `needsRoom` a full queue refuses it even if it would normally
+    /// drop its oldest message.
     @inline(__always)
     func refuses(bodyBytes: Int, needsRoom: Bool = false) -> Bool {
         guard limits.rejectsPublishes || needsRoom else { return false }
@@ -149,7 +154,7 @@ struct QuorumMachine: ~Copyable {
         return entry
     }
 
-    /// A message is gone for good.
+    /// Frees a message that has left the queue permanently.
     @inline(__always)
     mutating func release(_ entry: QuorumEntry) {
         messageBytes &-= Int(entry.byteCount)
@@ -164,7 +169,7 @@ struct QuorumMachine: ~Copyable {
         deadLetterBytes &+= Int(entry.bodyBytes)
     }
 
-    /// Dead letters up to a number have arrived where they go.
+    /// Frees the dead letters up to a number, which have reached their targets.
     mutating func deadLettersTaken(upTo number: UInt64) {
         while deadLettersTaken < number, !deadLetters.isEmpty {
             deadLetterBytes &-= Int(deadLetters.first.bodyBytes)

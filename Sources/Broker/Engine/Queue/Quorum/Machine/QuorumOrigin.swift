@@ -1,6 +1,6 @@
 internal import DequeModule
 
-/// The state of one node that has sent commands: how far it has come, the answers it got, and its consumers.
+/// The state of one node that has sent commands: its progress, the answers it got, and its consumers.
 final class QuorumOrigin {
     /// An answer that its node may ask for again.
     struct Stored: Hashable {
@@ -23,8 +23,8 @@ final class QuorumOrigin {
     var lastTransaction: UInt64 = 0
     /// By ascending id.
     private(set) var consumers: ContiguousArray<QuorumConsumer> = []
-    /// The deliveries that are kept for transactions, from any incarnation of the node. A consumer stands for each
-    /// transaction.
+    /// The deliveries that are kept for transactions, from any incarnation of the node. Each transaction is represented
+    /// by a pseudo-consumer.
     var prepared: ContiguousArray<QuorumConsumer> = []
 
     init(node: UInt32, incarnation: UInt64) {
@@ -32,8 +32,8 @@ final class QuorumOrigin {
         self.incarnation = incarnation
     }
 
-    /// A later incarnation begins anew, but keeps the transactions and their deliveries. The caller has ended the
-    /// consumers.
+    /// Resets the state for a later incarnation, but keeps the transactions and their deliveries. The caller has ended
+    /// the consumers.
     func begin(_ incarnation: UInt64) {
         self.incarnation = incarnation
         next = 1

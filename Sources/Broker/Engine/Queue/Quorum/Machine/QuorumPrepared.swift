@@ -2,8 +2,8 @@ internal import WarrenBasics
 
 /// Names the deliveries that a quorum queue keeps for a transaction of a node.
 ///
-///     0   incarnation      8 octets   of the node
-///     8   number           8 octets   unique in the incarnation
+///     0   incarnation      8 bytes    of the node
+///     8   number           8 bytes    unique in the incarnation
 struct PreparedName: Hashable {
     static let byteCount = 16
 

@@ -1,9 +1,9 @@
 internal import DequeModule
 internal import WarrenBasics
 
-/// The whole state of a quorum queue as bytes: the same state makes the same bytes on every member.
+/// The whole state of a quorum queue as bytes: the same state produces the same bytes on every member.
 ///
-/// Sizes are in octets; numbers are little-endian. A list is its length 4 and its elements.
+/// Sizes are in bytes; numbers are little-endian. A list is its length 4 and its elements.
 ///
 ///     snapshot      format 4 | limits 40 | the log's time 8 | each total 8 | list of nodes | rotation
 ///                   | succession, only with a single active consumer | last dead letter that has arrived 8
@@ -25,7 +25,7 @@ enum QuorumSnapshot {
     static let originBytes = 44
     static let answerBytes = 25
     static let consumerBytes = 48
-    /// Restored messages lie together in pieces of about this size.
+    /// Restored messages are packed into batches of about this many bytes.
     static let pieceBytes = 65_536
 
     enum ConsumerFlags {
@@ -50,7 +50,8 @@ extension QuorumMachine {
         return bytes
     }
 
-    /// Everything except the messages. `holders` gets the consumers with deliveries, and where these belong.
+    /// Everything except the messages. `holders` receives each consumer that has deliveries, with the offset at which
+    /// they are to be inserted.
     fileprivate func appendHead(to bytes: inout [UInt8], _ holders: inout [QuorumSnapshotWriter.Holder]) {
         bytes.appendNumber(QuorumSnapshot.format)
         limits.append(to: &bytes)
@@ -126,7 +127,7 @@ extension QuorumMachine {
 
 /// Writes a machine's snapshot part by part. The machine must not change meanwhile.
 struct QuorumSnapshotWriter {
-    /// A consumer with deliveries, and the place in the head where these belong.
+    /// A consumer with deliveries, and the offset in the head at which they are to be inserted.
     fileprivate typealias Holder = (place: Int, consumer: QuorumConsumer)
 
     /// Everything except the messages, and how much of it is written.

@@ -2,7 +2,9 @@ internal import DequeModule
 internal import WarrenBasics
 
 extension QuorumMachine {
-    /// Restores the state from a snapshot. Throws if the bytes are malformed.
+    /// Restores the state from a snapshot in the format that `QuorumSnapshot` describes.
+    ///
+    /// - Throws: `QuorumSnapshotError` if the format is unknown, or the bytes are malformed or inconsistent.
     init(snapshot: [UInt8]) throws(QuorumSnapshotError) {
         self.init(limits: QuorumLimits())
         try snapshot.withUnsafeBufferPointer { bytes throws(QuorumSnapshotError) in
@@ -164,7 +166,7 @@ extension QuorumMachine {
     }
 }
 
-/// A `ByteReader` whose errors name their place, and that puts a snapshot's messages into new batches.
+/// A `ByteReader` whose errors include the offset, and that puts a snapshot's messages into new batches.
 private struct QuorumSnapshotReader {
     private let size: Int
     private var reader: ByteReader
@@ -181,7 +183,7 @@ private struct QuorumSnapshotReader {
     var isAtEnd: Bool { reader.remaining == 0 }
 
     func error(_ what: String) -> QuorumSnapshotError {
-        QuorumSnapshotError(what: "\(what), before octet \(size - reader.remaining)")
+        QuorumSnapshotError(what: "\(what), before byte \(size - reader.remaining)")
     }
 
     mutating func bytes(_ count: Int) throws(QuorumSnapshotError) -> UnsafeRawBufferPointer {

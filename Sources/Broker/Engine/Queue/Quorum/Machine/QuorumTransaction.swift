@@ -2,10 +2,10 @@ internal import WarrenBasics
 
 /// One item of a transaction in the log of a quorum queue.
 ///
-///     0   transaction      8 octets
-///     8   lifetime         8 octets   milliseconds until the message expires, all ones for never
-///     16  flags            4 octets   `OutboxFlags`
-///     20  size             4 octets   of the rest
+///     0   transaction      8 bytes
+///     8   lifetime         8 bytes    milliseconds until the message expires, all ones for never
+///     16  flags            4 bytes    `OutboxFlags`
+///     20  size             4 bytes    of the rest
 ///     24  the message, or for a settlement the `PreparedName` of the deliveries
 ///
 /// A command contains whole transactions, in the order of their numbers. These grow with every transaction of a node,
@@ -20,11 +20,11 @@ struct QuorumOutboxItem {
     let isDeadLetter: Bool
     /// How the deliveries kept for the transaction are settled; nil for a message.
     private(set) var settlement: QuorumSettlement?
-    /// The place and size of the message in the batch.
+    /// The offset and size of the message in the batch.
     private(set) var offset = 0
     private(set) var byteCount = 0
 
-    /// The place after its last octet.
+    /// The offset after its last byte.
     var end: Int { offset + byteCount }
 
     init(transaction: UInt64, isPersistent: Bool, lifetime: UInt64?, isDeadLetter: Bool = false) {
@@ -34,7 +34,7 @@ struct QuorumOutboxItem {
         self.lifetime = lifetime
     }
 
-    /// Reads the item at a place in a batch, and nothing from `end` on; nil if it is malformed or incomplete.
+    /// Reads the item at an offset in a batch, without reading `end` or beyond; nil if it is malformed or incomplete.
     init?(_ batch: UnsafeRawBufferPointer, at place: Int, before end: Int) {
         var reader = ByteReader(batch, at: place)
         guard end <= batch.count, let transaction = reader.uint64(), let lifetime = reader.uint64(),
@@ -107,9 +107,9 @@ extension QuorumCommand {
 }
 
 extension QuorumMachine {
-    /// Adds the messages of transactions that have not been applied yet. A client's messages are committed already:
-    /// they take a queue that refuses publishes above its limit. Such a queue refuses dead letters, because those could grow
-    /// it without end.
+    /// Adds the messages of transactions that have not been applied yet. A client's messages are committed already, so
+    /// even a full queue that refuses publishes accepts them. Such a queue does refuse dead letters, because those
+    /// could make it grow without limit.
     mutating func enqueueTransactions(
         _ command: QuorumCommand, _ bytes: UnsafeRawBufferPointer, of origin: QuorumOrigin, slot: UInt32,
         effects: inout QuorumEffects
@@ -145,7 +145,8 @@ extension QuorumMachine {
             totals.enqueued &+= 1
             added += 1
         }
-        // Earlier versions dropped the oldest messages here, and their logs must still make the same queue.
+        // Earlier versions dropped the oldest messages here, and replaying their logs must still produce the same
+        // queue.
         guard limits.rejectsPublishes, dropsOldest(for: command) else { return }
         serve(effects: &effects)
         dropOverLength(atMost: added)
