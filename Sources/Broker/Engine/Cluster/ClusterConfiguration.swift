@@ -14,7 +14,8 @@ package struct ClusterConfiguration {
     /// A log of the metadata with more entries than this is replaced by a snapshot.
     package var snapshotEntries = 4096
 
-    /// One member of a cluster.
+    /// Creates the configuration of one member. `node` must be between 1 and `names.count`, and `incarnation` at least
+    /// 1.
     package init(node: UInt32, names: [String], incarnation: UInt64, transport: any ClusterTransport) {
         precondition(node >= 1 && Int(node) <= names.count, "node \(node) is none of the \(names.count) members")
         precondition(incarnation > 0, "incarnations begin at 1")

@@ -2,20 +2,20 @@ internal import WarrenBasics
 
 /// One message on a link between two nodes. Numbers are little-endian.
 ///
-///     0   size             4 octets   of the rest
-///     4   kind             1 octet
-///     5   group            8 octets
+///     0   size             4 bytes   of the rest
+///     4   kind             1 byte
+///     5   group            8 bytes
 ///     13  payload
 struct ClusterFrame {
     /// What a frame carries.
     enum Kind: UInt8 {
         /// A heartbeat for `PeerMonitor`.
         ///
-        ///     0   sender           4 octets
-        ///     4   receiver         4 octets
-        ///     8   incarnation      8 octets   of the sender
-        ///     16  heard            8 octets   the receiver's incarnation that the sender hears
-        ///     24  nodes            4 octets each   those that are up for the sender
+        ///     0   sender           4 bytes
+        ///     4   receiver         4 bytes
+        ///     8   incarnation      8 bytes   of the sender
+        ///     16  heard            8 bytes   the receiver's incarnation that the sender hears
+        ///     24  nodes            4 bytes each   those that are up for the sender
         case heartbeat = 1
         /// A message of a Raft group, in the encoding of `RaftMessage`.
         case raft = 2
@@ -25,8 +25,8 @@ struct ClusterFrame {
         case memberLost = 8
         /// The sender serves clients, and has applied the metadata up to the index that the group field holds.
         case metadataApplied = 9
-        /// The group field holds how many connections or channels a vhost or a user has on the sender. The payload is the
-        /// `ClientCounts.Kind` 1 and the name.
+        /// The group field holds how many connections or channels a vhost or a user has on the sender. The payload is
+        /// one byte for the `ClientCounts.Kind`, followed by the name.
         case clientCount = 10
         /// Commands for the leader of a quorum queue; see `QuorumBatch`.
         case quorumCommands = 16
@@ -37,10 +37,10 @@ struct ClusterFrame {
         /// Opens a relay: a client uses queues of the receiver; see `RelayClient`. The group field of all relay frames
         /// holds the relay's number.
         case relayOpen = 4
-        /// The metadata index that the bytes refer to (8), then AMQP.
+        /// AMQP bytes of a relay, preceded by the 8-byte metadata index that they refer to.
         case relayBytes = 5
-        /// How many more bytes the receiver may send (8); 0 says that the relay's client is gone, and that all it has
-        /// sent came before.
+        /// An 8-byte count of how many more bytes the receiver may send. A count of 0 means that the relay's client has
+        /// disconnected, and that everything it sent has been forwarded.
         case relayWindow = 6
         case relayClosed = 7
         /// The leader of a mirrored queue starts a session with a mirror; see `MirrorBegin`. The group field of all
@@ -50,7 +50,7 @@ struct ClusterFrame {
         case mirrorOperations = 25
         /// The messages of the leader that the mirror does not have; see `MirrorRanges`.
         case mirrorMissing = 26
-        /// The mirror has stored all operations up to this number (8).
+        /// The mirror has stored all operations up to the 8-byte number in the payload.
         case mirrorAcknowledged = 27
         /// The mirror refuses the sender, because it knows a later epoch. The header holds that epoch.
         case mirrorRefused = 28

@@ -8,7 +8,7 @@ final class ClusterMember {
     /// Unowned: the node outlives everything it owns.
     private unowned(unsafe) let node: Node
     private var monitor: PeerMonitor
-    private var heard = PeerOutput()
+    private var peerOutput = PeerOutput()
     private var links: [ClusterLink]
     let metadata: MetadataGroup
     /// Clients here that use queues on other nodes, and clients of other nodes that use queues here.
@@ -46,9 +46,9 @@ final class ClusterMember {
     private(set) var upHomes: [QueueHome] = []
     /// For each other node, which nodes were up for it when it last sent a heartbeat.
     private var upForPeers: [UInt32: [UInt32]] = [:]
-    /// The metadata index that the other nodes have been told of last.
-    private var toldIndex: UInt64 = 0
-    /// For each node that is down: when to check next whether its transient queues must go.
+    /// The metadata index that was last announced to the other nodes.
+    private var announcedIndex: UInt64 = 0
+    /// For each node that is down, the time of the next check whether its transient queues must be deleted.
     fileprivate var endsDue: [(peer: UInt32, at: UInt64)] = []
 
     /// How many times this node has sent its heartbeats. Counts time only while the node's own loop runs.
@@ -81,8 +81,8 @@ final class ClusterMember {
         case .heartbeat:
             guard let heartbeat = Heartbeat(frame.payload), heartbeat.from == peer else { throw .malformed }
             upForPeers[peer] = Heartbeat.upNodes(frame.payload)
-            monitor.received(heartbeat, into: &heard)
-            tellOfPeers()
+            monitor.received(heartbeat, into: &peerOutput)
+            handlePeerEvents()
         case .raft:
             guard let message = try? RaftMessage(decoding: Array(frame.payload)[...]), message.from.node == peer,
                 message.group == frame.group
@@ -98,7 +98,7 @@ final class ClusterMember {
             guard let header = QuorumBatchHeader(frame.payload), header.node == peer else { throw .malformed }
             monitor.heard(from: peer)
             guard let asked = node.quorum.member(QuorumMember.queue(of: frame.group)) else {
-                return sayNobody(to: peer, header.incarnation, leads: frame.group)
+                return replyLeaderUnknown(to: peer, header.incarnation, group: frame.group)
             }
             asked.receive(Array(frame.payload), from: peer, incarnation: header.incarnation)
         case .quorumReply:
@@ -109,7 +109,7 @@ final class ClusterMember {
             guard let resume = QuorumResume(frame.payload), resume.node == peer else { throw .malformed }
             monitor.heard(from: peer)
             guard let asked = node.quorum.member(QuorumMember.queue(of: frame.group)) else {
-                return sayNobody(to: peer, resume.incarnation, leads: frame.group)
+                return replyLeaderUnknown(to: peer, resume.incarnation, group: frame.group)
             }
             asked.resume(resume)
         case .proposal:
@@ -133,13 +133,13 @@ final class ClusterMember {
 
     /// Tells the peer that this node has no member of the quorum queue and knows no leader. The peer then asks another
     /// node.
-    private func sayNobody(to peer: UInt32, _ incarnation: UInt64, leads group: UInt64) {
+    private func replyLeaderUnknown(to peer: UInt32, _ incarnation: UInt64, group: UInt64) {
         var reply = QuorumReply(to: peer, incarnation: incarnation)
         reply.redirect(to: nil)
         send(reply.bytes, .quorumReply, group: group, to: peer)
     }
 
-    func linkOpened(_ peer: UInt32) { monitor.linkOpened(peer, into: &heard) }
+    func linkOpened(_ peer: UInt32) { monitor.linkOpened(peer, into: &peerOutput) }
 
     /// The peer was shut down properly, and its links were closed.
     func stopped(_ peer: UInt32) {
@@ -149,14 +149,14 @@ final class ClusterMember {
 
     func linkReset(_ peer: UInt32) {
         if let place = links.firstIndex(where: { $0.peer == peer }) { links[place].reset() }
-        monitor.linkReset(peer, into: &heard)
-        tellOfPeers()
+        monitor.linkReset(peer, into: &peerOutput)
+        handlePeerEvents()
     }
 
     /// Reports which nodes came up or went down, before any later message is handled.
-    private func tellOfPeers() {
-        let events = heard.events
-        heard.events.removeAll(keepingCapacity: true)
+    private func handlePeerEvents() {
+        let events = peerOutput.events
+        peerOutput.events.removeAll(keepingCapacity: true)
         for event in events {
             switch event {
             case .down(let peer):
@@ -172,7 +172,7 @@ final class ClusterMember {
                 endsDue.removeAll { $0.peer == peer }
                 upHomes.removeAll { $0.node == peer }
                 upHomes.append(QueueHome(node: peer, incarnation: incarnation))
-                toldIndex = 0
+                announcedIndex = 0
                 node.report(.node(name: node.nodeName(peer), isUp: true))
                 mirrors.peerUp(peer)
             }
@@ -180,8 +180,8 @@ final class ClusterMember {
             upHomes.removeAll { $0.node == peer }
             node.report(.node(name: node.nodeName(peer), isUp: false))
             noteDown(peer)
-            // Greets the peer at once, so that it learns that this node took it for down.
-            monitor.linkOpened(peer, into: &heard)
+            // Send the peer a heartbeat at once, so that it learns that this node considered it down.
+            monitor.linkOpened(peer, into: &peerOutput)
             mirrors.peerDown(peer)
             relays.peerDown(peer)
             metadata.peerDown(peer)
@@ -189,7 +189,7 @@ final class ClusterMember {
         if !events.isEmpty { checkMajority() }
     }
 
-    /// Whether a node is up and hears this one; false for nil.
+    /// Whether a node is up and hears this one. This node itself always counts as up.
     func isUp(_ peer: UInt32) -> Bool { peer == configuration.node || monitor.isUp(peer) }
 
     func write(
@@ -240,32 +240,32 @@ final class ClusterMember {
     func advance() {
         guard node.store.failure == nil else { return }
         if let due = monitor.nextDeadline, due <= node.now.nanoseconds {
-            monitor.tick(now: node.now.nanoseconds, into: &heard)
+            monitor.tick(now: node.now.nanoseconds, into: &peerOutput)
             heartbeats += 1
         }
-        tellOfPeers()
-        noteEnds()
+        handlePeerEvents()
+        proposeEndsOfDownNodes()
         metadata.advance()
         node.replicas.advance(now: node.now.nanoseconds)
         mirrors.advance()
         relays.metadataAdvanced()
         relays.attachConsumers()
-        for heartbeat in heard.heartbeats {
+        for heartbeat in peerOutput.heartbeats {
             guard let place = links.firstIndex(where: { $0.peer == heartbeat.to }) else { continue }
             links[place].write(heartbeat, upNodes: peersUp)
         }
-        heard.removeAll()
-        tellClientCounts(of: node)
-        tellApplied()
+        peerOutput.removeAll()
+        sendClientCounts(of: node)
+        announceAppliedIndex()
         for place in links.indices { links[place].flush(configuration.transport) }
     }
 
-    /// Tells the other nodes how much of the metadata clients of this node see: others' clients get their answers only
-    /// then.
-    private func tellApplied() {
-        guard isServing, toldIndex != node.topology.index, !node.policyRollout.isRunning else { return }
-        toldIndex = node.topology.index
-        for home in upHomes { write(.metadataApplied, toldIndex, to: home.node) { _ in } }
+    /// Announces the metadata index that this node's clients can see. The other nodes hold back their clients' answers
+    /// until then.
+    private func announceAppliedIndex() {
+        guard isServing, announcedIndex != node.topology.index, !node.policyRollout.isRunning else { return }
+        announcedIndex = node.topology.index
+        for home in upHomes { write(.metadataApplied, announcedIndex, to: home.node) { _ in } }
     }
 
     // MARK: Minority
@@ -274,10 +274,10 @@ final class ClusterMember {
     /// without it (RabbitMQ, "Clustering and Network Partitions": `pause_minority`). It notices closed links at once,
     /// and silent nodes after missed heartbeats. It serves again once it has caught up with the majority.
     private func checkMajority() {
-        let reaches = 2 * (monitor.upNodes.count + 1) > configuration.names.count
-        guard reaches != hasMajority else { return }
-        hasMajority = reaches
-        if reaches { return metadata.catchUp() }
+        let reachesMajority = 2 * (monitor.upNodes.count + 1) > configuration.names.count
+        guard reachesMajority != hasMajority else { return }
+        hasMajority = reachesMajority
+        if reachesMajority { return metadata.catchUp() }
         guard isServing else { return }
         isServing = false
         node.report(.serves(false))
@@ -291,9 +291,9 @@ final class ClusterMember {
         endsDue.append((peer, node.now.nanoseconds + Limits.nodeDownMilliseconds * 1_000_000))
     }
 
-    /// If a node has been down for a while and had transient queues, the leader proposes their end. A node that another
-    /// one still reaches is not down: only the link to it is, and its clients go on.
-    private func noteEnds() {
+    /// If a node has been down for a while and had transient queues, the leader proposes to delete them. A node that
+    /// another one still reaches is not down. Only the link to it has failed, and it keeps serving its clients.
+    private func proposeEndsOfDownNodes() {
         for place in endsDue.indices where endsDue[place].at <= node.now.nanoseconds {
             endsDue[place].at = node.now.nanoseconds + Limits.nodeDownMilliseconds * 1_000_000
             guard isServing, metadata.group.role == .leader,

@@ -16,7 +16,7 @@ enum MetadataCommand {
     case mirrors([MirrorChange])
 }
 
-/// The encoding of a command. Sizes are in octets; numbers are big-endian, as in AMQP.
+/// The encoding of a command. Sizes are in bytes; numbers are big-endian, as in AMQP.
 ///
 ///     change             kind 1 | the change as in `TopologyRecord` | the fields that only a cluster needs:
 ///       declareQueue     durable 1 | has an owner 1, owner 8 | has a home 1, home 12
@@ -131,10 +131,10 @@ extension MetadataCommand {
 
 /// A command on its way into the log, with what identifies the command. Numbers are little-endian.
 ///
-///     0   node             4 octets   that proposed the command
-///     4   incarnation      8 octets
-///     12  number           8 octets   of the proposal
-///     20  floor            8 octets   the lowest number that this incarnation still waits for
+///     0   node             4 bytes   that proposed the command
+///     4   incarnation      8 bytes
+///     12  number           8 bytes   of the proposal
+///     20  floor            8 bytes   the lowest number that this incarnation still waits for
 ///     28  command
 struct MetadataProposal {
     /// The fields before the command.

@@ -1,12 +1,12 @@
 internal import DequeModule
 
-/// Answers to clients wait until all nodes know what was declared or deleted (RabbitMQ 3.x: `mnesia:sync_transaction`):
-/// a client may tell another one, which then uses another node.
+/// The answer to a declaration or deletion waits until all nodes have applied it (RabbitMQ 3.x:
+/// `mnesia:sync_transaction`). The client may then tell another client, which may be connected to another node.
 extension MetadataGroup {
     /// An answer that waits for other nodes.
-    struct Untold {
+    struct PendingAnswer {
         let origin: Origin
-        let answer: Answer
+        let answer: NodeAnswer
         /// The index that they must have applied.
         let index: UInt64
         /// When the answer is given without them, in nanoseconds.
@@ -15,41 +15,41 @@ extension MetadataGroup {
 
     /// Answers a request once all nodes that serve clients have applied the metadata up to an index. Answers keep their
     /// order.
-    func tell(_ origin: Origin, _ answer: Answer, onceAppliedTo index: UInt64) {
-        let limit = node.now.nanoseconds + Limits.untoldMilliseconds * 1_000_000
-        untold.append(Untold(origin: origin, answer: answer, index: index, limit: limit))
-        tellWhatIsKnown()
+    func tell(_ origin: Origin, _ answer: NodeAnswer, onceAppliedTo index: UInt64) {
+        let limit = node.now.nanoseconds + Limits.pendingAnswerMilliseconds * 1_000_000
+        pendingAnswers.append(PendingAnswer(origin: origin, answer: answer, index: index, limit: limit))
+        sendReadyAnswers()
     }
 
     /// Answers a request that has changed nothing, after the answers before it.
-    func tell(_ origin: Origin, _ answer: Answer) {
-        tell(origin, answer, onceAppliedTo: untold.last?.index ?? 0)
+    func tell(_ origin: Origin, _ answer: NodeAnswer) {
+        tell(origin, answer, onceAppliedTo: pendingAnswers.last?.index ?? 0)
     }
 
     /// Another node serves clients and has applied the metadata up to this index.
     func peerApplied(_ peer: UInt32, upTo index: UInt64) {
         appliedByPeers[peer] = index
-        tellWhatIsKnown()
+        sendReadyAnswers()
     }
 
     func peerDown(_ peer: UInt32) {
         appliedByPeers[peer] = nil
-        tellWhatIsKnown()
+        sendReadyAnswers()
     }
 
-    /// Gives the answers that wait for no node any more.
-    func tellWhatIsKnown() {
+    /// Sends the answers that no longer wait for any node.
+    func sendReadyAnswers() {
         // order-free: whether all have applied it
-        while let next = untold.first, appliedByPeers.values.allSatisfy({ $0 >= next.index }) {
-            untold.removeFirst()
+        while let next = pendingAnswers.first, appliedByPeers.values.allSatisfy({ $0 >= next.index }) {
+            pendingAnswers.removeFirst()
             node.answer(next.origin, next.answer)
         }
     }
 
     /// If a node that is up does not apply a change in time, no answer waits for it until it applies the next one.
     func stopWaiting() {
-        guard let next = untold.first, next.limit <= node.now.nanoseconds else { return }
+        guard let next = pendingAnswers.first, next.limit <= node.now.nanoseconds else { return }
         appliedByPeers = appliedByPeers.filter { $0.value >= next.index }  // order-free: each by itself
-        tellWhatIsKnown()
+        sendReadyAnswers()
     }
 }

@@ -20,7 +20,7 @@ final class MetadataGroup: ReplicatedMachine {
         let proposedAt: UInt64
         /// The unused queue that the proposal deletes. The proposal is dropped if the queue is used again.
         let unused: UInt64?
-        /// When to send it to the leader again; nil if the present leader has not got it.
+        /// When to send it to the leader again, or nil if the current leader has not received it.
         var retryAt: UInt64?
     }
 
@@ -33,8 +33,8 @@ final class MetadataGroup: ReplicatedMachine {
     /// In the order of their numbers.
     private(set) var outstanding: [Outstanding] = []
     /// Answers that wait for other nodes, oldest first.
-    var untold = Deque<Untold>()
-    /// The index that each other node has applied, as it has said. Nodes that serve no clients say nothing.
+    var pendingAnswers = Deque<PendingAnswer>()
+    /// The applied index that each other node has reported. Nodes that are not serving clients do not report one.
     var appliedByPeers: [UInt32: UInt64] = [:]
     private var lastNumber: UInt64 = 0
     /// The node has lost a part of its journal and has not caught up since.
@@ -112,8 +112,8 @@ final class MetadataGroup: ReplicatedMachine {
         catchingUp = lastNumber
     }
 
-    /// The node is back in a majority, or has lost data: proposes `nodeStarted` again, to find out what has been
-    /// committed. The earlier proposal is dropped, because it does not cover what was committed meanwhile.
+    /// Proposes `nodeStarted` again to find out what has been committed, after the node has rejoined a majority or lost
+    /// data. The earlier proposal is dropped, because it does not cover what was committed meanwhile.
     func catchUp() {
         outstanding.removeAll { $0.number == catchingUp }
         begin()
@@ -136,7 +136,7 @@ final class MetadataGroup: ReplicatedMachine {
         propose(.change(change), from: proposal.origin, purpose: change.purpose, unused: proposal.unused)
     }
 
-    /// Proposes the end of a node. This proposal times out, because the node may be back by then.
+    /// Proposes that a node is down. Unlike `nodeStarted`, this proposal times out, because the node may come back.
     func proposeEnd(of home: QueueHome) {
         propose(.nodeDown(home), from: .check, purpose: "note that node \(home.node) is down")
     }
@@ -160,7 +160,8 @@ final class MetadataGroup: ReplicatedMachine {
                 proposedAt: node.now.nanoseconds, unused: unused))
     }
 
-    /// Sends the leader all proposals that it has not got yet, and repeats those that are not applied after a while.
+    /// Sends the leader all proposals that it has not received yet, and repeats those that are not applied after a
+    /// while.
     private func forward() {
         guard !outstanding.isEmpty, let leader = replica.group.leader else { return }
         outstanding.removeAll { waiting in
@@ -198,8 +199,8 @@ final class MetadataGroup: ReplicatedMachine {
             let header = proposal.withUnsafeBytes({ MetadataProposal($0) })
         else { return proposal }
         var up = (member.upHomes + [member.home]).filter { $0.node != header.node }
-        // A mirror may lead in place of a node without its data. If the mirror's node has restarted too, only its own start
-        // says whether it has the data.
+        // A mirror may take over from a node that has lost its data. If the mirror's node has restarted too, only its
+        // own `nodeStarted` shows whether it still has the data.
         if hasLostData { up.removeAll { !applied.hasStarted($0) } }
         return header.encoded(MetadataCommand.nodeStarted(up: up, hasLostData: hasLostData).encoded())
     }
@@ -221,12 +222,12 @@ final class MetadataGroup: ReplicatedMachine {
         }
     }
 
-    /// The node's disk has failed: answers the waiting requests of the control plane. Clients learn it from their
-    /// closed connections.
+    /// Answers the control plane's waiting requests after a disk failure. Clients find out when their connections
+    /// close.
     func abandon() {
         appliedByPeers = [:]
-        tellWhatIsKnown()
-        giveUp { if case .control = $0.origin { true } else { $0.origin == .check } }
+        sendReadyAnswers()
+        giveUp { $0.origin.control != nil || $0.origin == .check }
     }
 
     private func limit(of waiting: Outstanding) -> UInt64? {
@@ -250,7 +251,7 @@ final class MetadataGroup: ReplicatedMachine {
 
     /// When the next proposal must be sent again or times out.
     var nextDeadline: UInt64? {
-        var earliest = untold.first?.limit ?? .max
+        var earliest = pendingAnswers.first?.limit ?? .max
         for waiting in outstanding {
             if let limit = limit(of: waiting) { earliest = min(earliest, limit) }
             if replica.group.leader != nil { earliest = min(earliest, waiting.retryAt ?? 0) }
@@ -291,7 +292,7 @@ final class MetadataGroup: ReplicatedMachine {
         }
     }
 
-    private func apply(_ command: MetadataCommand, of proposal: MetadataProposal, at index: UInt64) -> Answer {
+    private func apply(_ command: MetadataCommand, of proposal: MetadataProposal, at index: UInt64) -> NodeAnswer {
         defer { node.forgetCascade() }
         switch command {
         case .change(let change):
@@ -348,12 +349,13 @@ final class MetadataGroup: ReplicatedMachine {
 
     func install(_ snapshot: [UInt8]) throws(SnapshotUnreadable) {
         try restore(snapshot)
-        // It may hold the start of a node whose mirrors may lead now.
+        // The snapshot may contain the start of a node whose mirrors can now take over.
         node.cluster?.mirrors.review()
         answerLost()
     }
 
-    /// A snapshot has applied proposals of this node, but holds no answers: their outcome is unknown here.
+    /// Fails this node's proposals that a snapshot has applied. A snapshot holds no answers, so their outcome is
+    /// unknown here.
     private func answerLost() {
         if applied.contains(node: configuration.node, incarnation: configuration.incarnation, number: catchingUp) {
             node.cluster?.caughtUp()

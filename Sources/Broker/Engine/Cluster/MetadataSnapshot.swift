@@ -4,7 +4,7 @@ internal import WarrenManagementModel
 /// The whole metadata at one index of the log: the applied proposals of each node, and the changes that build the
 /// topology, each with its index, in an order in which they can be applied.
 ///
-/// Sizes are in octets; numbers are big-endian. A list is its length 4 and its elements.
+/// Sizes are in bytes; numbers are big-endian. A list is a 4-byte count followed by its elements.
 ///
 ///     snapshot         index 8 | list of nodes | list of changes | list of mirrored queues
 ///     node             number 4 | incarnation 8 | floor 8 | list of applied proposals, each 8
@@ -88,7 +88,7 @@ struct MetadataSnapshot {
 
 /// The topology as a list of changes, and back.
 extension Node {
-    /// The changes that make the whole topology, in an order in which they can be applied.
+    /// The changes that recreate the whole topology, in an order in which they can be applied.
     var wholeTopology: [IndexedChange] {
         var changes = settingChanges(of: nil)
         if topology.virtualHosts["/"] == nil { changes.append((topology.index, .deleteVirtualHost(name: "/"))) }
@@ -165,11 +165,11 @@ extension Node {
                 for binding in exchange.bindings where !kept.contains(binding) { host.unbind(exchange, binding) }
             }
         }
-        // Removing bindings may have deleted auto-delete exchanges that the snapshot has: declares everything again.
+        // Removing bindings may have deleted auto-delete exchanges that the snapshot has, so declare everything again.
         for (index, change) in snapshot.changes {
             _ = apply(change, index: index)
         }
-        // The sessions with mirrors that begin now name this index: a mirror looks at them once it has applied it too.
+        // Mirror sessions that begin now carry this index. A mirror handles them once it has applied the index too.
         topology.move(to: snapshot.index)
         // order-free: an array
         for (id, mirroring) in snapshot.mirrorings { queue(id: id)?.mirroringChanged(to: mirroring) }
@@ -177,10 +177,10 @@ extension Node {
         forgetCascade()
     }
 
-    /// Forgets which exchanges went with their last binding. Only a node outside a cluster writes them to its journal:
-    /// in a cluster, applying the log again deletes them again.
+    /// Forgets which exchanges were deleted with their last binding. Only a single node journals these deletions. In a
+    /// cluster, replaying the log repeats them.
     func forgetCascade() {
         // order-free: each is emptied
-        for host in topology.virtualHosts.values where !host.gone.isEmpty { host.gone = [] }
+        for host in topology.virtualHosts.values where !host.deletedExchanges.isEmpty { host.deletedExchanges = [] }
     }
 }

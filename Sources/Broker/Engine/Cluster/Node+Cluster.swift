@@ -58,8 +58,8 @@ extension Node {
         return deadlines.compactMap { $0 }.min()
     }
 
-    /// Closes all client connections, with the words of a RabbitMQ node that pauses (`rabbit_reader`: its connections
-    /// end with the application), and fails the open requests of the control plane.
+    /// Closes all client connections, with the same error as a RabbitMQ node that pauses (`rabbit_reader`: its
+    /// connections end with the application), and fails the open requests of the control plane.
     func dismissClients() {
         for connection in sortedConnections {
             connection.fail(.brokerStops)
@@ -71,8 +71,8 @@ extension Node {
         wakeUnlessTicking()
     }
 
-    /// Ends the node like a crash: its files and sockets are gone already. Callers in this process get an answer, and
-    /// nothing else happens.
+    /// Ends the node as if it had crashed. Its files and sockets are already gone, so this only closes its connections
+    /// and answers callers in this process.
     package func abandon(now: Instant) {
         self.now = now
         isShuttingDown = true
@@ -91,7 +91,8 @@ extension Node {
     func lastTransientHome(on node: UInt32) -> QueueHome? {
         topology.queues.slots.reduce(nil) { latest, queue in
             guard let queue, !queue.isDurable, let home = queue.home, home.node == node else { return latest }
-            return latest.map { $0.incarnation >= home.incarnation } == true ? latest : home
+            if let latest, latest.incarnation >= home.incarnation { return latest }
+            return home
         }
     }
 
@@ -111,12 +112,12 @@ extension Node {
 }
 
 extension ProtocolException {
-    /// RabbitMQ's words to the clients of a broker that stops or pauses.
+    /// The error that RabbitMQ sends to clients when the broker stops or pauses.
     static var brokerStops: ProtocolException {
         ProtocolException(.connectionForced, "broker forced connection closure with reason 'shutdown'")
     }
 
-    /// The answer to a change that was under way: the other nodes may still commit it.
+    /// The answer to a change that was in progress. The other nodes may still commit it.
     static func lostMajority(_ node: String) -> ProtocolException {
         ProtocolException(.connectionForced, "node '\(node)' cannot reach a majority of its cluster any more")
     }

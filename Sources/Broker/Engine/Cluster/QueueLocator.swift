@@ -16,8 +16,8 @@ enum QueueLocator: String {
     /// (`rabbit_queue_master_location_misc:get_location`, `rabbit_classic_queue:declare`), and an exclusive queue is
     /// always on the node of its connection.
     init(_ settings: QueueDefinition) {
-        let text = settings.arguments[Self.argument]?.text
-        self = settings.exclusiveOwner == nil ? text.flatMap(QueueLocator.init) ?? .clientLocal : .clientLocal
+        let requested = settings.arguments[Self.argument]?.text.flatMap(QueueLocator.init) ?? .clientLocal
+        self = settings.exclusiveOwner == nil ? requested : .clientLocal
     }
 }
 

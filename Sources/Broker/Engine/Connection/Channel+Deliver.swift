@@ -13,7 +13,7 @@ struct BodyCursor {
     var isFetching = false
 }
 
-/// Messages out: `basic.deliver`, `basic.get-ok`, `basic.return`.
+/// Sends messages to the client with `basic.deliver`, `basic.get-ok` and `basic.return`.
 extension Channel {
     /// Delivers a message that was just taken from the consumer's queue.
     @inline(__always)
@@ -33,7 +33,7 @@ extension Channel {
         var frames = connection.outbound.append(size: methodBytes &+ shape.headerBytes &+ bodyFrameBytes &+ (8 + 8))
         beginFrame(&frames, .method, methodBytes)
         frames.write(BasicDeliver.id.rawValue, .big)
-        // A tag has at least its length octet.
+        // A tag has at least its length byte.
         consumer.encodedTag.withUnsafeBytes { frames.write(from: $0.baseAddress.unsafelyUnwrapped, count: tagBytes) }
         frames.write(lastDeliveryTag, .big)
         frames.write(isRedelivered ? 1 as UInt8 : 0)
@@ -54,8 +54,8 @@ extension Channel {
         delivered(entry, from: queue, to: consumer, isAutomaticAck: consumer.isAutomaticAck, in: node)
     }
 
-    /// Delivers a message of a node that is gone, even without room: no node would deliver it later. Only a long body that
-    /// is going out comes first (AMQP 0-9-1 §4.2.6).
+    /// Delivers a message that came from a node which is now down. It is sent even if the outbound buffer is full,
+    /// because no node would deliver it later. It only waits for a long body that is being sent (AMQP 0-9-1 §4.2.6).
     func deliverLast(_ entry: QueueEntry, to consumer: Consumer) {
         guard sending == nil else { return lastDeliveries.append((entry, consumer, consumer.queue)) }
         deliver(entry, from: consumer.queue, to: consumer)
@@ -68,7 +68,8 @@ extension Channel {
         frames.write(UInt32(truncatingIfNeeded: payloadBytes), .big)
     }
 
-    /// Books a delivery: settled at once with automatic acks, else held until the client settles it.
+    /// Records a delivery. With automatic acknowledgement it is settled at once. Otherwise it is held until the client
+    /// settles it.
     @inline(__always)
     private func delivered(
         _ entry: QueueEntry, from queue: Queue, to consumer: Consumer?, isAutomaticAck: Bool, in node: Node
@@ -140,7 +141,7 @@ extension Channel {
         delivered(entry, from: queue, to: nil, isAutomaticAck: noAck, in: node)
     }
 
-    /// Gives an unroutable mandatory message back (AMQP 0-9-1 §1.8.3.8; 312 NO_ROUTE).
+    /// Returns an unroutable mandatory message to its publisher (AMQP 0-9-1 §1.8.3.8; 312 NO_ROUTE).
     func sendReturn(_ record: RecordPosition) {
         if isMuted { return }
         let bytes = UnsafeRawPointer(node.store.memory.bytes(of: record))
@@ -163,9 +164,9 @@ extension Channel {
         node.noteDirty(connection)
     }
 
-    /// Sends a body that does not fit beside its method: at once as far as there is room, the rest in later ticks. Also
-    /// after an empty body the channel goes on only when there is room: otherwise a client that reads nothing could fill
-    /// the memory with answers.
+    /// Sends as much of a body as fits into the outbound buffer now, and the rest in later ticks. Even after an empty
+    /// body, the channel continues only when there is room. Otherwise a client that never reads could fill the memory
+    /// with replies.
     private func sendBody(_ record: RecordPosition, _ shape: MessageRecord.Shape) {
         node.store.memory.retain(record)
         sending = BodyCursor(record: record, shape: shape)
@@ -174,8 +175,8 @@ extension Channel {
         if sending == nil { connection.sendingBodies.removeAll { $0 === self } }
     }
 
-    private func chunkIsThere() {
-        // Also while the channel closes: the client hears of that behind the body.
+    private func chunkWasRead() {
+        // A closing channel continues too, because its `channel.close` is sent after the body.
         guard phase != .ended, sending != nil else { return }
         sending?.isFetching = false
         node.noteDirty(connection)
@@ -198,7 +199,7 @@ extension Channel {
                 }
                 guard !cursor.isFetching,
                     let chunk = node.store.bodies.chunkMemory(
-                        index, of: cursor.record, cursor.shape, ready: { [self] _ in chunkIsThere() })
+                        index, of: cursor.record, cursor.shape, ready: { [self] _ in chunkWasRead() })
                 else {
                     cursor.isFetching = true
                     break

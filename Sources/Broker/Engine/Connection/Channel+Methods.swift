@@ -121,7 +121,7 @@ extension Channel {
             }
             if transaction == nil {
                 transaction = Transaction()
-                // Its channels on other nodes must commit too: the answer to a commit waits for them.
+                // The channel's counterparts on other nodes must commit too, because `tx.commit-ok` waits for them.
                 for relay in connection.sortedRelays where relay.known(reference) != nil {
                     _ = relay.channel(for: self)
                 }
@@ -173,7 +173,8 @@ extension Channel {
             limitChannel(to: Int(qos.prefetchCount))
         } else {
             prefetch = Int(qos.prefetchCount)
-            // As in RabbitMQ 3.10, this lifts the channel's limit. A relay sends it for each consumer, and means only that.
+            // As in RabbitMQ 3.10, this lifts the channel's limit. A relay sends `basic.qos` before each consumer, and
+            // only to set that consumer's limit.
             if channelPrefetch > 0, !connection.isRelay { limitChannel(to: 0) }
         }
         connection.send(BasicQosOK(), on: number)
@@ -184,7 +185,7 @@ extension Channel {
             guard known.queue.isDeleted else {
                 throw ProtocolException(.notAllowed, "attempt to reuse consumer tag '\(consume.consumerTag)'")
             }
-            // The client knows that the queue is deleted, before the consumer is told.
+            // The client has learned of the queue's deletion before its consumer was cancelled.
             queueDeleted(under: known)
         }
         let queue = try named(consume.queue)
@@ -216,7 +217,8 @@ extension Channel {
     func queueDeleted(under consumer: Consumer) {
         let hasStarted = self.consumer(consumer.tag) === consumer
         stop(consumer)
-        // Otherwise a long body delays `basic.consume-ok`, and the notice follows that.
+        // If the consumer has not started, a long body is delaying its `basic.consume-ok`, and the notice is sent after
+        // that.
         if hasStarted { noteEnd(of: consumer) }
     }
 
@@ -236,7 +238,7 @@ extension Channel {
 
     // MARK: Replies
 
-    func reply(to method: Method, _ answer: Answer, noWait: Bool) {
+    func reply(to method: Method, _ answer: NodeAnswer, noWait: Bool) {
         switch (method, answer) {
         case (.queueDeclare, .declared(let queue, let messages, let consumers)):
             currentQueue = queue
@@ -291,22 +293,21 @@ extension Channel {
 
     // MARK: Names
 
-    /// The queue that a method means: an empty name stands for the last one declared on the channel.
+    /// Resolves a method's queue name. An empty name stands for the last queue declared on the channel.
     private func named(_ queue: String) throws(ProtocolException) -> String {
         guard queue.isEmpty else { return queue }
         guard !currentQueue.isEmpty else { throw ProtocolException(.notFound, "no previously declared queue") }
         return currentQueue
     }
 
-    /// The binding that `queue.bind` and `queue.unbind` mean: with neither a queue nor a routing key named, the
-    /// queue's name is the key (AMQP 0-9-1, `queue.bind`).
+    /// The binding for `queue.bind` or `queue.unbind`. If both the queue name and the routing key are empty, the name
+    /// of the last declared queue is used as the key (AMQP 0-9-1, `queue.bind`).
     private func binding(
         of queue: String, _ key: String, _ arguments: FieldTable
     ) throws(ProtocolException) -> Binding {
         let name = try named(queue)
-        return Binding(
-            destination: .queue(name), routingKey: Array(key.isEmpty && queue.isEmpty ? name.utf8 : key.utf8),
-            arguments: arguments)
+        let routingKey = key.isEmpty && queue.isEmpty ? name : key
+        return Binding(destination: .queue(name), routingKey: Array(routingKey.utf8), arguments: arguments)
     }
 
     private func checkNotDefault(_ exchange: String) throws(ProtocolException) {

@@ -3,7 +3,7 @@ internal import WarrenAMQP
 /// What a client decides about a delivery.
 enum Settlement {
     case ack
-    /// Back to its place in the queue.
+    /// Returned to its original position in the queue.
     case requeue
     /// Dropped without having been processed, and dead-lettered if the queue has a dead-letter exchange.
     case discard
@@ -31,7 +31,7 @@ extension Channel {
         case none, answered, silent
     }
 
-    /// Settles in slices: a client may hold millions, and no tick may take that long.
+    /// Settles all deliveries up to the tag `limit`. A client may hold millions, so the work is split into slices.
     func settleAll(upTo limit: UInt64, _ settlement: Settlement, recovering: Recovery = .none) {
         waiting = nil
         for _ in 0..<node.slice(Limits.sliceEntries) {
@@ -60,8 +60,9 @@ extension Channel {
         if waiting == nil { replay() }
     }
 
-    /// A settlement had no effect, because the queue's leader was lost or has changed: the message is back in the
-    /// queue, or gone. Only a commit must report that, and not for a message that should go back anyway.
+    /// Notes that a settlement had no effect because the queue's leader was lost or has changed. The message is then
+    /// back in the queue, or gone. Only a commit must report this, and not for a message that was to be requeued
+    /// anyway.
     private func noteLost(_ settlement: Settlement) {
         if settlement != .requeue, case .ending(let end)? = waiting { end.noteIncomplete() }
     }
@@ -71,7 +72,7 @@ extension Channel {
         conclude(settlement, of: delivery)
     }
 
-    /// Updates credit and counters after a settlement. The delivery's queue knows of it, or will.
+    /// Updates credit and counters after a settlement. The caller is responsible for informing the delivery's queue.
     func conclude(_ settlement: Settlement, of delivery: UnackedDelivery) {
         let queue = delivery.queue.takeUnretainedValue()
         if let consumer = delivery.consumer?.takeUnretainedValue() {
@@ -127,7 +128,8 @@ extension Channel {
     @inline(__always)
     var hasChannelCredit: Bool { channelPrefetch == 0 || channelUnacked < channelPrefetch }
 
-    /// The consumer that has waited longest comes first: otherwise the same one would use up the credit every time.
+    /// Resumes the consumers, starting with the one that has waited longest. Otherwise the same consumer would use up
+    /// the credit every time.
     private func resumeConsumers() {
         for consumer in consumers.all.sorted(by: { $0.lastTag < $1.lastTag }) { consumer.queue.resume(consumer) }
     }

@@ -10,7 +10,7 @@ final class Channel {
     let number: UInt16
     /// Distinguishes the channel from earlier ones with the same number.
     let opening: UInt64
-    /// Strong, because an unowned reference costs two atomic operations with each use. The connection lets go of its
+    /// Strong, because an unowned reference costs two atomic operations with each use. The connection releases its
     /// channels when it closes, or when the node ends.
     let connection: Connection
     /// Unowned: the node outlives everything it owns.
@@ -18,10 +18,11 @@ final class Channel {
 
     @exclusivity(unchecked) private(set) var phase = Phase.open
     @exclusivity(unchecked) var waiting: Waiting?
-    /// Bind methods that are carried out and whose answers wait for the disk. The client may send more of them.
+    /// Bind methods that have been applied and whose replies wait for the disk. The client may send more binds
+    /// meanwhile.
     @exclusivity(unchecked) private var unanswered = Deque<Method>()
     /// Answers that came while a long body was going out.
-    private var heldAnswers = Deque<Answer>()
+    private var heldAnswers = Deque<NodeAnswer>()
     @exclusivity(unchecked) private var held = WireWriter(capacity: 64)
     @exclusivity(unchecked) private var heldUsed = 0
     private var isReplaying = false
@@ -53,19 +54,19 @@ final class Channel {
     @exclusivity(unchecked) var publisher: UInt64 = 0
     /// The open transaction; nil unless the channel is in transaction mode.
     @exclusivity(unchecked) var transaction: Transaction?
-    /// The answer to a method of several ticks that ended while a long body was going out.
-    private var owed: LateReply?
+    /// The reply to a method that took several ticks and finished while a long body was being sent.
+    private var heldReply: LateReply?
     /// A commit that waits until the long body of a returned message has gone out.
     var heldEnd: TransactionEnd?
     /// Why the channel was closed. The client is told when a long body has gone out.
     private var heldClose: ChannelClose?
     @exclusivity(unchecked) var confirms = Confirms()
-    @exclusivity(unchecked) var hasConfirmsToSay = false
+    @exclusivity(unchecked) var hasConfirmsToSend = false
     @exclusivity(unchecked) var assembly: PublishAssembly?
-    @exclusivity(unchecked) var lastRoute: Route?
+    @exclusivity(unchecked) var lastRoute: CachedRoute?
     @exclusivity(unchecked) var sending: BodyCursor?
-    /// Deliveries that came from a node which is gone, while a long body was going out. Their queues may be deleted before
-    /// they are sent, so they are kept here.
+    /// Deliveries that came from a node which is gone, while a long body was going out. Their queues may be deleted
+    /// before they are sent, so they are kept here.
     var lastDeliveries: [(entry: QueueEntry, consumer: Consumer, queue: Queue)] = []
     /// Consumers to cancel, because their queues were deleted while a long body was going out.
     var cancelNotices: [String] = []
@@ -78,7 +79,7 @@ final class Channel {
         case ended
     }
 
-    /// Why the channel is suspended, and what to send when it goes on.
+    /// Why the channel is suspended, and what to send when it resumes.
     enum Waiting {
         case request(Method, noWait: Bool)
         case settling(upTo: UInt64, Settlement, Recovery)
@@ -114,14 +115,18 @@ final class Channel {
         sending == nil && phase == .open && connection.hasRoom && !connection.isCloseAsked
     }
 
-    /// The same for a queue that delivers before the classic queues of this node, and must leave these some room.
+    /// Like `canTakeDelivery`, for a queue that delivers before this node's classic queues and must leave them some
+    /// room.
     func canTakeDelivery(below bytes: Int) -> Bool { connection.outbound.count < bytes && canTakeDelivery }
 
-    /// Whether the channel sends nothing more: its last content was cut off because the client closes.
+    /// Whether the channel has stopped sending, because its last content was cut off when the client asked to close.
     private(set) var isMuted = false
 
     /// Whether it waits for an answer or holds frames back.
-    var isBusy: Bool { phase == .open && isAwaitingAnswer || holdsFrames }
+    var isBusy: Bool {
+        guard phase == .open else { return false }
+        return isAwaitingAnswer || holdsFrames
+    }
 
     /// Whether it has frames that it must still handle.
     var holdsFrames: Bool { phase == .open && heldUsed < held.count }
@@ -129,8 +134,8 @@ final class Channel {
     /// Whether an answer is to come.
     var isAwaitingAnswer: Bool { waiting != nil || !unanswered.isEmpty }
 
-    /// The client wants to close: cuts off a long body, and handles the frames that were held back.
-    func hurry() {
+    /// Cuts off a long body and handles the frames that were held back, because the client has asked to close.
+    func finishBeforeClose() {
         if let sending {
             // The content stays unfinished: no other frame may follow it on this channel (AMQP 0-9-1 §4.2.6).
             isMuted = true
@@ -146,7 +151,8 @@ final class Channel {
     // MARK: Frames in
 
     /// Handles one frame; `rest` begins with it and may hold more. Returns how many bytes of `rest` were used, or nil
-    /// when the frame must be offered again later. Throws what closes the connection.
+    /// when the frame must be offered again later.
+    /// - Throws: An exception that closes the connection. One that only closes the channel is handled here.
     func receive(_ frame: ParsedFrame, rest: UnsafeRawBufferPointer) throws(ProtocolException) -> Int? {
         if !mayHandle(frame) || heldUsed < held.count { return hold(frame, rest) }
         return try handle(frame, rest)
@@ -224,14 +230,14 @@ final class Channel {
             held.shrink(to: 64)
             heldUsed = 0
         }
-        if heldUsed > Limits.heldBackBytes / 16 {
+        if heldUsed > Limits.heldBackCompactionBytes {
             // Free the handled frames, or the buffer would only grow.
             let rest = Array(held.bytes[heldUsed...])
             held.reset()
             rest.withUnsafeBytes { held.write($0) }
             heldUsed = 0
         }
-        if connection.heldBackBytes < Limits.heldBackBytes / 2 { connection.resumeReading() }
+        if connection.heldBackBytes < Limits.heldBackResumeBytes { connection.resumeReading() }
         connection.checkQuiet()
     }
 
@@ -240,8 +246,8 @@ final class Channel {
         heldUsed = held.count
     }
 
-    /// Memory of what only the client can finish, and the largest message in it: frames held back, a message whose body
-    /// has not all come, and an open transaction.
+    /// The memory held by work that only the client can finish, and the largest message in it. This covers held-back
+    /// frames, a partly received message and an open transaction.
     var unfinished: (bytes: Int, largestMessage: Int) {
         let message = assembly?.heldBytes ?? 0
         let bytes = held.count - heldUsed + message
@@ -266,9 +272,9 @@ final class Channel {
 
     // MARK: Waiting
 
-    /// Asks the node for something and suspends the channel until the answer. Closes the channel instead if its user may
-    /// not ask for that.
-    func ask(_ request: Request, for method: Method, noWait: Bool) {
+    /// Asks the node for something and suspends the channel until the answer. Closes the channel instead if its user
+    /// may not ask for that.
+    func ask(_ request: NodeRequest, for method: Method, noWait: Bool) {
         do throws(ProtocolException) {
             if !connection.isRelay { try connection.rights.check(request) }
         } catch {
@@ -278,8 +284,8 @@ final class Channel {
         node.submit(request, from: .channel(reference), in: connection.virtualHost)
     }
 
-    /// The binding that the client asked for exists. Its answer waits for the disk, but the channel handles further
-    /// binds meanwhile. Otherwise each would wait for a disk write.
+    /// Called when a requested binding has been applied. The reply waits for the disk, but the channel handles further
+    /// binds meanwhile, so that they can share one disk write.
     func bound() {
         guard case .request(let method, noWait: false)? = waiting else { return }
         unanswered.append(method)
@@ -287,7 +293,7 @@ final class Channel {
     }
 
     /// Handles the answer to the oldest open request: answers come in the order of the requests.
-    func answered(_ answer: Answer) {
+    func answered(_ answer: NodeAnswer) {
         guard sending == nil else {
             heldAnswers.append(answer)
             if case .got(_, let queue) = answer { queue.pendingGets += 1 }
@@ -320,7 +326,7 @@ final class Channel {
     /// content (AMQP 0-9-1 §4.2.6).
     func conclude(_ reply: LateReply) {
         guard sending == nil else {
-            owed = reply
+            heldReply = reply
             return
         }
         switch reply {
@@ -330,11 +336,11 @@ final class Channel {
         }
     }
 
-    /// Goes on after a long body has been sent.
+    /// Resumes the channel after a long body has been sent.
     func bodySent() {
         if let close = heldClose {
             heldClose = nil
-            return tell(close)
+            return sendClose(close)
         }
         if !isMuted, !lastDeliveries.isEmpty {
             let waiting = lastDeliveries
@@ -344,8 +350,8 @@ final class Channel {
             guard sending == nil else { return }
         }
         sendCancelNotices()
-        if let reply = owed {
-            owed = nil
+        if let reply = heldReply {
+            heldReply = nil
             conclude(reply)
         }
         if let end = heldEnd {
@@ -411,12 +417,12 @@ final class Channel {
             replyCode: exception.code.rawValue, replyText: exception.text,
             classID: method?.classID ?? 0, methodID: method?.methodID ?? 0)
         // No other frame of the channel may come between those of a content (AMQP 0-9-1 §4.2.6).
-        if sending == nil { tell(close) } else { heldClose = close }
+        if sending == nil { sendClose(close) } else { heldClose = close }
         // The connection may have waited for this channel before it closes.
         connection.checkQuiet()
     }
 
-    private func tell(_ close: ChannelClose) {
+    private func sendClose(_ close: ChannelClose) {
         connection.send(close, on: number)
         // The channel may have been suspended. Handle its held frames, or `channel.close-ok` waits behind them.
         if heldUsed < held.count { replay() }
@@ -434,13 +440,13 @@ final class Channel {
         if !isReplaying { dropHeld() }
     }
 
-    /// Gives back everything it held: consumers, unacknowledged deliveries, half a publish. Only a long body that is
-    /// going out is left.
+    /// Releases the channel's consumers, unacknowledged deliveries and partly received publish. Only a long body that
+    /// is being sent remains.
     private func release() {
         var committing: TransactionEnd?
         if case .ending(let end)? = waiting, end.isCommit { committing = end }
         waiting = nil
-        // A commit that has begun goes on without its channel: all of it or nothing.
+        // A commit that has begun continues without its channel, so that it stays atomic.
         if let end = heldEnd { node.later(.endTransaction(end)) }
         heldEnd = nil
         // Without messages there is nothing to roll back.

@@ -1,6 +1,6 @@
 internal import WarrenAuth
 
-/// The login by a client's certificate (SASL EXTERNAL, RFC 4422 appendix A), as with RabbitMQ's plugin
+/// Authentication with a client certificate (SASL EXTERNAL, RFC 4422 appendix A), as with RabbitMQ's plugin
 /// `rabbitmq_auth_mechanism_ssl`.
 extension Connection {
     static let external = "EXTERNAL"

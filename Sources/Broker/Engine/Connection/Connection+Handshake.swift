@@ -3,13 +3,17 @@ internal import WarrenAuth
 
 /// The handshake up to an open connection (AMQP 0-9-1 §2.2.4), and the methods on channel 0 after it.
 extension Connection {
+    /// The first byte that a TLS client sends (RFC 8446 §5.1).
+    private static let tlsHandshakeRecordType: UInt8 = 22
+
     func receiveProtocolHeader(_ bytes: UnsafeRawBufferPointer) throws(ProtocolException) -> Int {
         switch ProtocolHeader.parse(bytes) {
         case .incomplete:
             return 0
         case .other:
-            // TLS begins with a record of type 22, "handshake" (RFC 8446 §5.1).
-            if bytes.first == 22 { reportClose("it speaks TLS to a plain port. Let it use amqp://, or the AMQPS port") }
+            if bytes.first == Self.tlsHandshakeRecordType {
+                reportClose("it speaks TLS to a plain port. Let it use amqp://, or the AMQPS port")
+            }
             // The server answers with the version that it speaks and closes (AMQP 0-9-1 §2.2.4).
             ProtocolHeader.bytes.withUnsafeBytes { outbound.write($0) }
             close()
@@ -105,13 +109,13 @@ extension Connection {
     private func logIn(_ startOK: ConnectionStartOK) throws(ProtocolException) {
         clientProperties = startOK.clientProperties
         if startOK.mechanism == Self.external, let tls { return logIn(by: tls) }
-        let found = try Credentials(startOK)
+        let found = try LoginCredentials(startOK)
         guard let credentials = found, node.accepts(credentials, isFromThisMachine: isFromThisMachine)
         else { return refuse(found?.user ?? "", mechanism: startOK.mechanism) }
         admit(credentials.user, mechanism: startOK.mechanism)
     }
 
-    /// Goes on after a good login.
+    /// Continues the handshake after a successful login.
     func admit(_ name: String, mechanism: String) {
         user = name
         self.mechanism = mechanism
@@ -133,7 +137,8 @@ extension Connection {
         node.watch(self)
     }
 
-    /// A client may lower a limit, never raise it; 0 asks for none and so raises it (RabbitMQ, `rabbit_reader`).
+    /// Applies the client's limits. A client may lower a limit but not raise it, and 0 (no limit) counts as raising it
+    /// (RabbitMQ, `rabbit_reader`).
     private func tune(_ tuneOK: ConnectionTuneOK) throws(ProtocolException) {
         if tuneOK.frameMax != 0, tuneOK.frameMax < Limits.frameMin {
             throw ProtocolException(
@@ -197,8 +202,8 @@ extension Connection {
                 "type \(bytes[0]), all octets = <<>>: {frame_too_large,\(size),\(max(Int(frameMax) - 8, 0))}")
         case .unknownType(let type):
             return ProtocolException(.frameError, "type \(type), unknown frame type")
-        case .badEnd(let octet):
-            return ProtocolException(.frameError, "type \(bytes[0]), invalid frame end marker \(octet)")
+        case .badEnd(let marker):
+            return ProtocolException(.frameError, "type \(bytes[0]), invalid frame end marker \(marker)")
         }
     }
 
@@ -214,8 +219,8 @@ extension Connection {
 
     // MARK: Heartbeats
 
-    /// Checks the time limits and sends heartbeats; returns when to look again. A heartbeat is due after half an
-    /// interval without sending, and a client is given up after two intervals of silence (AMQP 0-9-1 §4.2.7).
+    /// Checks the time limits and sends heartbeats; returns when to check again. A heartbeat is due after half an
+    /// interval without sending, and a client is disconnected after two intervals of silence (AMQP 0-9-1 §4.2.7).
     func checkTime() -> Instant? {
         let now = node.now
         if let refusal, phase == .awaitingStartOK {
@@ -224,8 +229,8 @@ extension Connection {
             return nil
         }
         if phase != .open {
-            let deadline = max(connectedAt, phase == .closing ? lastReceived : connectedAt)
-                .advanced(milliseconds: Limits.handshakeSeconds * 1000)
+            let waitingSince = phase == .closing ? max(connectedAt, lastReceived) : connectedAt
+            let deadline = waitingSince.advanced(milliseconds: Limits.handshakeSeconds * 1000)
             if now >= deadline {
                 reportClose("it has not logged in within \(Limits.handshakeSeconds) s")
                 close()
@@ -233,7 +238,7 @@ extension Connection {
             }
             return deadline
         }
-        // The deadline of a client that has asked to close may be over.
+        // The deadline of a client that has asked to close may have passed.
         checkQuiet()
         guard phase == .open else { return nil }
         let closing = closeDeadline.flatMap { $0 > now ? $0 : nil }
@@ -259,11 +264,12 @@ extension Connection {
 }
 
 /// The user and the password of a login.
-struct Credentials {
+struct LoginCredentials {
     let user: String
     let password: [UInt8]
 
-    /// Reads `PLAIN` (RFC 4616) or `AMQPLAIN` (RabbitMQ, "Access Control"); nil when the response makes no sense.
+    /// Reads `PLAIN` (RFC 4616) or `AMQPLAIN` (RabbitMQ, "Access Control"); nil if the response is malformed.
+    /// - Throws: `COMMAND_INVALID` for any other mechanism.
     init?(_ startOK: ConnectionStartOK) throws(ProtocolException) {
         switch startOK.mechanism {
         case "PLAIN":

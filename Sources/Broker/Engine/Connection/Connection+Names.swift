@@ -1,6 +1,7 @@
 /// Names of connections and channels.
 extension Connection {
-    /// "CLIENT -> SERVER", each "ADDRESS:PORT", as in RabbitMQ; for a client in this process its peer name and number.
+    /// "CLIENT -> SERVER", each "ADDRESS:PORT", as in RabbitMQ. A client in this process is named by its peer name and
+    /// number.
     var name: String { local.isEmpty ? "\(peer) #\(id.rawValue)" : "\(peer) -> \(local)" }
 
     /// The client's address.
@@ -15,7 +16,9 @@ extension Connection {
         case .awaitingProtocolHeader, .awaitingStartOK: "starting"
         case .awaitingTuneOK: "tuning"
         case .awaitingOpen: "opening"
-        case .open: isBlocked ? "blocked" : isReadingPaused ? "flow" : "running"
+        case .open where isBlocked: "blocked"
+        case .open where isReadingPaused: "flow"
+        case .open: "running"
         case .closing: "closing"
         case .closed: "closed"
         }

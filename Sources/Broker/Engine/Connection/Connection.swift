@@ -6,7 +6,7 @@ package import WarrenAuth
 /// The owner of the socket (or the simulator) passes received bytes to `receive`, and sends the bytes of `withOutbound`
 /// after the node's tick. Nothing here blocks, reads a clock or touches a socket.
 package final class Connection {
-    /// Names this connection in the node.
+    /// Identifies this connection within its node.
     package let id: ConnectionID
     /// Unowned: the node outlives everything it owns.
     unowned(unsafe) let node: Node
@@ -22,12 +22,12 @@ package final class Connection {
 
     @exclusivity(unchecked) var phase = Phase.awaitingProtocolHeader
     @exclusivity(unchecked) var outbound = WireWriter(capacity: 512)
-    /// Largest frame with its 8 octets of framing, as negotiated. Before that, the minimum that every peer accepts
+    /// Largest frame with its 8 bytes of framing, as negotiated. Before that, the minimum that every peer accepts
     /// (AMQP 0-9-1 §4.2.3, frame-min-size).
     @exclusivity(unchecked) var frameMax = Limits.frameMin
     var channelMax = Limits.channelMax
     var user = ""
-    /// How it authenticated.
+    /// The SASL mechanism that the client authenticated with.
     var mechanism = ""
     /// The user's rights when they were last needed; see `rights`.
     @exclusivity(unchecked) var knownRights: Rights?
@@ -38,11 +38,12 @@ package final class Connection {
     @exclusivity(unchecked) var virtualHost: VirtualHost
     var clientProperties = FieldTable()
 
-    /// Publishes since `takePublishesInRow`, nil if other methods came too, and the channel of the last method.
+    /// The number of publishes since `takePublishesInRow`, or nil if other methods arrived too.
     @exclusivity(unchecked) private var publishesInRow: UInt64? = 0
+    /// The channel of the last method.
     @exclusivity(unchecked) private var lastChannel: UInt16 = 0
-    var octets = OctetCounters()
-    var samples = CounterSamples(OctetCounters())
+    var byteCounts = ByteCounters()
+    var samples = CounterSamples(ByteCounters())
 
     private(set) var channels: [UInt16: Channel] = [:]
     @exclusivity(unchecked) private var latest: Channel?
@@ -55,7 +56,7 @@ package final class Connection {
     /// When the node calls `checkTime` next.
     var deadline: Instant?
 
-    /// The transport's buffer is full: no deliveries until it says otherwise.
+    /// Whether the transport's buffer is full. Deliveries stop until it has room again.
     @exclusivity(unchecked) private var isTransportFull = false
     /// In the node's list of connections with something to send.
     @exclusivity(unchecked) var isDirty = false
@@ -63,11 +64,11 @@ package final class Connection {
     var isReadingPaused = false
     /// Bytes of frames that its channels hold back.
     @exclusivity(unchecked) var heldBackBytes = 0
-    /// Bytes published in the node's present memory window, and to how many queues together.
+    /// The bytes published, and the queue entries created, since the node's last memory check.
     @exclusivity(unchecked) private var publishedBytes = 0
     @exclusivity(unchecked) private var publishedCopies = 0
     @exclusivity(unchecked) private var memoryWindow: UInt64 = 0
-    /// Not read because memory or disk is short, and the client has been told.
+    /// Whether reading has stopped because of a memory or disk alarm, and the client has been notified.
     private(set) var isBlocked = false
     /// The method that closed the connection, for `connection.close`.
     var failingMethod: MethodID?
@@ -78,9 +79,10 @@ package final class Connection {
     var relays: [UInt32: Relay] = [:]
     /// Relays with deliveries that wait for room, in the order in which they had to wait.
     private var stalledRelays: [Relay] = []
-    /// Whether it stands for a client of another node, which counts the statistics.
+    /// Whether this connection represents a client of another node. That node keeps the client's statistics.
     let isRelay: Bool
-    /// That client is gone, and no settlement of it waits to be read: the deliveries that it holds can go back.
+    /// Whether a relay's client has disconnected and all its settlements have been read, so that its deliveries can be
+    /// requeued.
     var isClientGone = false
     /// Channels with a body half sent.
     var sendingBodies: [Channel] = []
@@ -88,7 +90,7 @@ package final class Connection {
     var confirming: [Channel] = []
     /// The client has asked to close. Its earlier requests are still carried out.
     @exclusivity(unchecked) private(set) var isCloseAsked = false
-    /// When the connection closes although channels still wait for answers, which may never come.
+    /// The time at which the connection closes even if channels are still waiting for answers, which may never come.
     private(set) var closeDeadline: Instant?
     /// How many more `connection.close` are answered after the first. Some clients send one from each of their threads,
     /// and RabbitMQ answers them all.
@@ -201,12 +203,13 @@ package final class Connection {
 
     // MARK: Bytes out
 
-    /// Shows the bytes to be sent, and forgets them if the closure returns true.
+    /// Passes the unsent bytes to `take`, and discards them if it returns true. The buffer is valid only during the
+    /// call.
     package func withOutbound(_ take: (UnsafeRawBufferPointer) -> Bool) {
         guard outbound.count > 0 else { return }
         let count = outbound.count
         if take(outbound.bytes) {
-            octets.sent &+= UInt64(count)
+            byteCounts.sent &+= UInt64(count)
             outbound.reset()
             outbound.shrink(to: Limits.idleOutboundBytes)
             lastSent = node.now
@@ -233,7 +236,7 @@ package final class Connection {
     @inline(__always)
     var hasRoom: Bool { outbound.count < Limits.outboundBytesPerTick && !isTransportFull && phase == .open }
 
-    /// The transport says that its buffer is full (`false`) or has room again (`true`).
+    /// Called by the transport when its buffer is full (`false`) or has room again (`true`).
     package func transportIsWritable(_ isWritable: Bool) {
         isTransportFull = !isWritable
         if isWritable { node.noteDirty(self) }
@@ -241,7 +244,7 @@ package final class Connection {
 
     /// Remembers a consumer that waits for room in this connection's buffer.
     func noteStalled(_ consumer: Consumer) {
-        // The consumer gets nothing more.
+        // A closing connection takes no more deliveries.
         guard !isCloseAsked else { return }
         node.noteDirty(self)
         guard !consumer.isStalled else { return }
@@ -270,7 +273,7 @@ package final class Connection {
         if !stalledRelays.isEmpty, hasRoom {
             let waiting = stalledRelays
             stalledRelays.removeAll()
-            // The first one has filled the buffer: now it comes last.
+            // The first relay filled the buffer last time, so now it goes last.
             for relay in waiting.dropFirst() + waiting.prefix(1) where !relay.isOver { relay.resume() }
         }
         guard !stalled.isEmpty, hasRoom else { return }
@@ -292,13 +295,13 @@ package final class Connection {
     func closeWhenQuiet() {
         isCloseAsked = true
         closeDeadline = closeDeadline ?? node.now.advanced(milliseconds: Limits.handshakeSeconds * 1000)
-        for channel in sortedChannels { channel.hurry() }
+        for channel in sortedChannels { channel.finishBeforeClose() }
         checkQuiet()
         if phase == .open { node.watch(self) }
     }
 
-    /// Ends the connection that its client asked to close, once no channel has anything left to do, or only waits for
-    /// answers after the deadline.
+    /// Completes a close that the client asked for, once no channel has work left. After `closeDeadline`, channels that
+    /// only wait for answers no longer delay it.
     func checkQuiet() {
         guard isCloseAsked, phase == .open else { return }
         let isLate = closeDeadline.map { $0 <= node.now } ?? false
@@ -354,7 +357,7 @@ package final class Connection {
     /// Channels in the order of their numbers.
     var sortedChannels: [Channel] { channels.values.sorted { $0.number < $1.number } }
 
-    /// Memory of what only the client can finish, on all channels, and the largest message in it.
+    /// The sum of `Channel.unfinished` over all channels, and the largest message among them.
     var unfinished: (bytes: Int, largestMessage: Int) {
         var all = (bytes: 0, largestMessage: 0)
         for channel in channels.values {  // order-free: a sum and a maximum
@@ -378,15 +381,16 @@ package final class Connection {
 
 /// Moves a connection's bytes, for example over a socket. The node calls it at the end of a tick.
 package protocol Transport: AnyObject {
-    /// Sends the bytes of `withOutbound`, closes if `isFinished` (but see `awaitsHangUp`), and reads only if `wantsReading`.
+    /// Sends the bytes of `withOutbound`, closes if `isFinished` (but see `awaitsHangUp`), and reads only if
+    /// `wantsReading`.
     func update(_ connection: Connection)
 
-    /// Bytes that it has taken from the connection and not sent yet: the client does not read them.
+    /// Bytes that it has taken from the connection and not sent yet, because the client is not reading.
     var unsentBytes: Int { get }
 }
 
 extension Transport {
-    /// None: it sends everything at once.
+    /// By default, a transport sends everything at once.
     package var unsentBytes: Int { 0 }
 }
 

@@ -12,7 +12,7 @@ final class Consumer: Ranked {
     private let takesReplies: Bool
     let arguments: FieldTable
     let priority: Int32
-    /// Most deliveries unacknowledged at once; 0 means no limit (RabbitMQ, "Consumer Prefetch").
+    /// The maximum number of unacknowledged deliveries, or 0 for no limit (RabbitMQ, "Consumer Prefetch").
     let prefetch: Int
     @exclusivity(unchecked) var unacked = 0
     /// The consumer's number in a quorum queue; 0 in a classic queue.
@@ -22,7 +22,7 @@ final class Consumer: Ranked {
     @exclusivity(unchecked) var isCancelled = false
     /// In its connection's list of consumers that wait for room.
     @exclusivity(unchecked) var isStalled = false
-    /// Has got a delivery since it last waited for room.
+    /// Whether it has received a delivery since it last waited for room.
     @exclusivity(unchecked) var wasServed = false
     /// The tag of its last delivery from a classic queue on this node; 0 before the first.
     @exclusivity(unchecked) var lastTag: UInt64 = 0
@@ -55,6 +55,7 @@ final class Consumer: Ranked {
     /// before it can acknowledge its job.
     @inline(__always)
     func hasCredit(on channel: Channel) -> Bool {
-        (prefetch == 0 || unacked < prefetch) && (channel.hasChannelCredit || takesReplies)
+        guard prefetch == 0 || unacked < prefetch else { return false }
+        return channel.hasChannelCredit || takesReplies
     }
 }

@@ -1,9 +1,10 @@
 internal import WarrenAMQP
 internal import WarrenJournal
 
-/// Names a channel that consumes replies: its node, and the id of its reply queue, which is random.
+/// The address of a channel that consumes direct replies: its node, and the random id of its reply queue.
 struct ReplyAddress: Equatable {
-    /// The highest bits of such an id. No declared queue has them, nor any queue of `RollForward`.
+    /// The high bits that mark the id of a reply queue. Declared queues and the queues of `RollForward` never have
+    /// them.
     static let idBits: UInt64 = 0b111 << 59
     private static let prefix = DirectReplyTo.name + "."
 
@@ -23,7 +24,7 @@ struct ReplyAddress: Equatable {
         self.id = id
     }
 
-    /// Nil if the name is no address.
+    /// Nil if the name is not a reply address.
     init?(_ name: String) {
         guard name.hasPrefix(Self.prefix) else { return nil }
         let parts = name.dropFirst(Self.prefix.count).split(separator: ".")
@@ -31,7 +32,7 @@ struct ReplyAddress: Equatable {
         self.init(node: node, id: id)
     }
 
-    /// Nil if a routing key is no address. Only the default exchange takes addresses.
+    /// Nil if the routing key is not a reply address. Only the default exchange routes to reply addresses.
     init?(key: some Collection<UInt8>, of exchange: Exchange) {
         guard exchange.name.isEmpty else { return nil }
         self.init(String(decoding: key, as: UTF8.self))
@@ -81,20 +82,22 @@ extension Node {
         topology.invalidateRoutes()
     }
 
-    /// Answers a `queue.declare` of an address, by which a server asks whether its client is still there. The name alone
-    /// can always be declared: some libraries declare each queue that they consume.
+    /// Answers a `queue.declare` of a reply address, which an RPC server uses to check that its client is still
+    /// connected. Declaring `DirectReplyTo.name` itself always succeeds, because some libraries declare every queue
+    /// that they consume from.
     func declareReplies(
-        _ request: Request, _ name: String, from origin: Origin, in host: VirtualHost
-    ) throws(ProtocolException) -> Answer? {
-        let isThere = Answer.declared(queue: name, messages: 0, consumers: 1)
-        guard name != DirectReplyTo.name else { return isThere }
+        _ request: NodeRequest, _ name: String, from origin: Origin, in host: VirtualHost
+    ) throws(ProtocolException) -> NodeAnswer? {
+        let declared = NodeAnswer.declared(queue: name, messages: 0, consumers: 1)
+        guard name != DirectReplyTo.name else { return declared }
         guard let queue = ReplyAddress(name).flatMap({ replyQueue(at: $0, in: host) }) else {
             throw .noQueue(name, host.name)
         }
-        return queue.isLocal ? isThere : try queue.carryOut(request, from: origin)
+        return queue.isLocal ? declared : try queue.carryOut(request, from: origin)
     }
 
-    /// The reply queue at an address. For another node it is made for this one use: only that node knows whether it exists.
+    /// The reply queue at an address. For an address on another node, this returns a temporary proxy, because only that
+    /// node knows whether the queue exists.
     func replyQueue(at address: ReplyAddress, in host: VirtualHost) -> Queue? {
         guard address.node != number else {
             return queue(id: address.id).flatMap { $0.virtualHost === host ? $0 : nil }

@@ -2,7 +2,7 @@ internal import WarrenAMQP
 
 extension Method {
     /// The method without carriage returns and line feeds in the names that it declares, deletes, binds or unbinds.
-    /// RabbitMQ takes them out there, and nowhere else (`rabbit_channel`).
+    /// RabbitMQ strips them from these names only (`rabbit_channel`).
     var withoutLineFeeds: Method {
         switch self {
         case .queueDeclare(let method): .queueDeclare(stripped(method, \.queue))
@@ -25,7 +25,7 @@ extension Method {
 }
 
 extension String {
-    /// A name of a queue or an exchange as a declaration makes it.
+    /// The string without carriage returns and line feeds, which a declaration strips from a name.
     var withoutLineFeeds: String {
         String(decoding: utf8.filter { $0 != UInt8(ascii: "\n") && $0 != UInt8(ascii: "\r") }, as: UTF8.self)
     }

@@ -22,8 +22,8 @@ struct UnackedDelivery: BitwiseCopyable {
 
 /// A channel's unacknowledged deliveries by their tags.
 ///
-/// A tag gives the place: block `tag / 128`, slot `tag % 128`. A block is freed with its last delivery, so that one old
-/// delivery keeps one block and not those behind it. No operation moves entries.
+/// A delivery is stored in block `tag / 128`, slot `tag % 128`. A block is freed when its last delivery is settled, so
+/// one old delivery keeps only its own block alive. No operation moves entries.
 struct Unacked: ~Copyable {
     private struct Block {
         let number: UInt64
@@ -37,15 +37,15 @@ struct Unacked: ~Copyable {
 
     private static var shift: UInt64 { 7 }
     private static var slotCount: Int { 128 }
-    /// Most freed blocks in `blocks` before the array is compacted.
+    /// The number of freed blocks in `blocks` above which the array is compacted.
     private static var maxDead: Int { 1024 }
 
-    /// By ascending number; those before `first` are dead.
+    /// The blocks by ascending number. Those before `first` have been freed.
     private var blocks: ContiguousArray<Block> = []
     private var first = 0
     private var dead = 0
     private var spare: UnsafeMutablePointer<UnackedDelivery>?
-    /// No delivery up to this tag is held: where the search for the next one begins.
+    /// No delivery up to this tag is held, so the search for the next held one begins after it.
     private var heldAfter: UInt64 = 0
     /// Deliveries not settled for good.
     private(set) var count = 0
@@ -106,7 +106,7 @@ struct Unacked: ~Copyable {
         heldAfter = min(heldAfter, tag - 1)
     }
 
-    /// Visits about `limit` unsettled deliveries behind a tag, and changes the entries for which `change` returns
+    /// Visits about `limit` unsettled deliveries after a tag, and changes the entries for which `change` returns
     /// something. Returns the tag to continue after, or nil at the end.
     func update(
         after tag: UInt64, limit: Int, _ change: (UnackedDelivery, Queue) -> QueueEntry?
@@ -144,7 +144,7 @@ struct Unacked: ~Copyable {
         return true
     }
 
-    /// Whether the delivery with `tag` is there, is this message, and is written down in this segment.
+    /// Whether the delivery with `tag` is unsettled, is the given message, and is journaled in the given segment.
     func holds(_ tag: UInt64, _ name: MessageName, in segment: UInt64) -> Bool {
         guard let (block, slot) = place(of: tag), let delivery = blocks[block].slots?[slot] else { return false }
         return delivery.entry.sequence == name.sequence
@@ -224,7 +224,7 @@ struct Unacked: ~Copyable {
         return (first, bits[0] != 0 ? bits[0].trailingZeroBitCount : 64 + bits[1].trailingZeroBitCount)
     }
 
-    /// The first block at or behind `first` whose number is at least `number`.
+    /// The first block at or after `first` whose number is at least `number`.
     private func lowerBound(_ number: UInt64) -> Int {
         var low = first
         var high = blocks.count
@@ -240,7 +240,7 @@ struct Unacked: ~Copyable {
         count &-= 1
         blocks[block].bits[slot >> 6] &= ~(1 << UInt64(slot & 63))
         blocks[block].live &-= 1
-        if blocks[block].live == 0 { kill(block) }
+        if blocks[block].live == 0 { freeBlock(block) }
     }
 
     // MARK: Blocks
@@ -260,7 +260,7 @@ struct Unacked: ~Copyable {
     }
 
     @inline(never)
-    private mutating func kill(_ block: Int) {
+    private mutating func freeBlock(_ block: Int) {
         if let slots = blocks[block].slots {
             if spare == nil { spare = slots } else { slots.deallocate() }
         }

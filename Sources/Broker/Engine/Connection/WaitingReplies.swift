@@ -2,14 +2,14 @@ internal import WarrenJournal
 
 /// Bounds the memory of the direct replies that wait on a node.
 ///
-/// Nothing moves replies to the disk, so clients that read none would block all publishers. Above `Limits.repliesPart`
-/// the node drops replies, first those of the client that has been behind for the longest time.
+/// Replies are never paged to disk, so clients that do not read theirs would end up blocking all publishers. Above
+/// `Limits.repliesPart` the node drops replies, starting with the client that has been behind the longest.
 final class WaitingReplies {
     /// Unowned: the node outlives everything it owns.
     private unowned(unsafe) let node: Node
-    /// By the ids of reply queues: when a reply last found the queue empty.
+    /// For each reply queue's id, the last time that a reply arrived while the queue was empty.
     private var behindSince: [UInt64: Instant] = [:]
-    /// Memory of the replies at the last count, and of all that have come since.
+    /// An upper bound on the replies' memory: the last exact count plus everything that has arrived since.
     private var bytesAtMost = 0
     private var isDropping = false
 
@@ -40,7 +40,8 @@ final class WaitingReplies {
 
     func forget(_ queue: Queue) { behindSince[queue.id] = nil }
 
-    /// Drops a slice of replies; returns whether the others fit. It leaves an eighth free, so that counts stay rare.
+    /// Drops a slice of replies, and returns whether the rest fit. It frees an extra eighth of the limit, so that
+    /// recounts stay rare.
     private func dropSome() -> Bool {
         let waiting = queues.compactMap(\.classic)
         var budget = Limits.sliceEntries

@@ -60,8 +60,9 @@ public final class EmbeddedConnection: Sendable {
         }
     }
 
-    /// Publishes a message and returns when the broker has confirmed it.
-    /// - Throws: `BrokerError.returned` when no queue takes it: publishes are mandatory.
+    /// Publishes a message and returns when the broker has confirmed it. The message is always published as mandatory.
+    /// - Throws: `BrokerError.returned` if no queue takes the message, or another error if the broker refuses it
+    ///   or has stopped.
     public func publish(
         _ body: [UInt8], exchange: String = "", routingKey: String, persistent: Bool = true
     ) async throws(BrokerError) {
@@ -95,8 +96,8 @@ public final class EmbeddedConnection: Sendable {
         }
     }
 
-    /// Runs `work` on the node's loop and waits for its completion. Refuses names that do not fit into a method: cut
-    /// off, they would name another queue.
+    /// Runs `work` on the node's loop and waits for its completion. Refuses names longer than 255 bytes, because a
+    /// truncated name could refer to another queue.
     private func call(
         naming names: String..., work: @escaping @Sendable (Node, @escaping EmbeddedWire.Completion) -> Void
     ) async throws(BrokerError) {
@@ -116,7 +117,7 @@ public final class EmbeddedConnection: Sendable {
 
 /// A message delivered to an embedded consumer.
 public struct EmbeddedDelivery: Sendable {
-    /// The message's bytes.
+    /// The message body, exactly as it was published.
     public let body: [UInt8]
     /// Whether it had been delivered before.
     public let isRedelivered: Bool
@@ -134,7 +135,8 @@ public struct EmbeddedDelivery: Sendable {
         try await settle(BasicAck(deliveryTag: tag, multiple: false))
     }
 
-    /// Rejects the message: requeued at its place, or with `requeue: false` dead-lettered or dropped.
+    /// Rejects the message. It is requeued at its original position, or, with `requeue: false`, dead-lettered or
+    /// dropped.
     /// - Throws: `BrokerError` if the broker refuses or has stopped.
     public func reject(requeue: Bool) async throws(BrokerError) {
         try await settle(BasicReject(deliveryTag: tag, requeue: requeue))

@@ -203,7 +203,8 @@ final class EmbeddedWire: Transport, @unchecked Sendable {
     }
 
     private func settle(_ tag: UInt64, multiple: Bool, _ result: Result<Void, BrokerError>) {
-        for number in (multiple ? firstUnconfirmed : tag)...max(tag, multiple ? firstUnconfirmed : tag) {
+        let first = multiple ? firstUnconfirmed : tag
+        for number in first...max(tag, first) {
             let isReturned = returned.remove(number) != nil
             publishes.removeValue(forKey: number)?(isReturned ? .failure(.returned) : result)
         }

@@ -1,30 +1,32 @@
 internal import WarrenManagementModel
 
-/// Changes and requests of the control plane, carried out in their order, a slice at a time. The steps of a slice begin in
-/// one tick, so that they share a write to the disk. The next slice waits for their answers, and the first failure ends
-/// the sequence.
+/// Changes and requests of the control plane, carried out in their order, a slice at a time. The steps of a slice begin
+/// in one tick, so that they share a write to the disk. The next slice waits for their answers, and the first failure
+/// ends the sequence.
 final class ChangeSequence {
     enum Step {
         case change(TopologyChange)
-        case request(Request, vhost: String)
+        case request(NodeRequest, vhost: String)
     }
 
-    /// No slice has steps of two stages: in a cluster, a request is checked before the ones before it are applied.
+    /// The remaining steps, by stage. A slice never spans two stages, because in a cluster a request is checked before
+    /// the earlier ones of its slice have been applied.
     private var stages: ArraySlice<ArraySlice<Step>>
     /// The user who asks, for the log.
     private let user: String?
     /// The request of the control plane that gets the answer.
     private let request: UInt64
-    /// The id of an import that the nodes have not been told the end of, and when to tell them next that it goes on.
+    /// The id of the import, until the nodes have been told that it has ended.
     private var importID: ImportID?
+    /// When to remind the nodes next that the import is still running.
     private var remindAt = Instant(nanoseconds: 0)
-    private var result = Answer.done
+    private var result = NodeAnswer.done
 
     /// Begins the sequence, and calls `completed` on the loop with `.done` or the first failure. During an import all
     /// nodes hold their queues' limits back; see `Node.areLimitsFinal`.
     static func run(
         _ stages: [[Step]], isImport: Bool = false, by user: String? = nil, in node: Node,
-        completed: @escaping (Answer) -> Void
+        completed: @escaping (NodeAnswer) -> Void
     ) {
         let sequence = ChangeSequence(stages, by: user, request: node.expectAnswer(completed))
         if isImport { sequence.importID = ImportID(node: node.number, request: sequence.request) }
@@ -42,7 +44,7 @@ final class ChangeSequence {
         guard !node.isShuttingDown else { return }
         guard let slice = nextSlice(in: node) else { return node.answerControl(request, result) }
         var waiting = slice.count
-        func answered(_ answer: Answer) {
+        func answered(_ answer: NodeAnswer) {
             if case (.done, .failed) = (result, answer) {
                 result = answer
                 stages = []
@@ -73,7 +75,7 @@ final class ChangeSequence {
             return importID.take().map { [.change(.importing($0, isOver: true))] }
         }
         if let importID, remindAt <= node.now {
-            remindAt = node.now.advanced(milliseconds: Limits.importMilliseconds / 4)
+            remindAt = node.now.advanced(milliseconds: Limits.importReminderMilliseconds)
             return [.change(.importing(importID, isOver: false))]
         }
         let slice = stage.prefix(node.slice(Limits.changesPerSlice))
@@ -87,9 +89,10 @@ final class ChangeSequence {
 }
 
 extension TopologyChange {
-    /// The line for the log if it changes who may do what.
+    /// The event to log, if this changes a user or a permission.
     fileprivate func event(by user: String?) -> BrokerEvent? {
-        let (id, isRemoved): (Setting.ID, Bool)
+        let id: Setting.ID
+        let isRemoved: Bool
         switch self {
         case .setSetting(let setting):
             id = setting.id

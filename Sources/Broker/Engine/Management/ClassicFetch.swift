@@ -4,6 +4,9 @@ internal import WarrenManagementModel
 
 /// Reads messages from the head of a classic queue for the management API, one slice per tick.
 final class ClassicFetch {
+    /// What each message counts towards a slice besides its body, so that empty messages also end a slice.
+    private static let messageOverheadBytes = 256
+
     private let queue: Queue
     private let classic: ClassicQueue
     private let count: Int
@@ -46,12 +49,14 @@ final class ClassicFetch {
     /// Reads one slice; returns whether all messages have been read and settled.
     func fetchSome(in node: Node) -> Bool {
         var bytes = Limits.outboundBytesPerTick
-        // After a disk failure or during shutdown, pending reads never complete. Another node may lead the queue by now.
+        // After a disk failure or during shutdown, pending reads never complete. Another node may lead the queue by
+        // now.
         let isOver = node.store.failure != nil || node.isShuttingDown || queue.isDeleted || !queue.isLocal
         while !isOver, messages.count < count, fetchedBytes < Limits.fetchedBodyBytes {
             guard let entry = classic.popFirst() else {
-                // The next message is still being read back from the journal, or expired ones before it took the slice.
-                // Copying to a new mirror is not waited for: it may wait for the messages that are held here.
+                // The next message is still being read back from the journal, or the slice was used up on expired
+                // messages. Do not wait for the synchronisation of a new mirror, which may itself be waiting for the
+                // messages held here.
                 if classic.readyCount > 0, !classic.isHeldBack { return false }
                 break
             }
@@ -79,7 +84,7 @@ final class ClassicFetch {
                 // A mirror that joins before the message is put back lacks it, and must know that.
                 queue.pendingGets += 1
             }
-            bytes -= message.payload.count + 256
+            bytes -= message.payload.count + Self.messageOverheadBytes
             if bytes <= 0 { return false }
         }
         queue.pendingGets -= taken.count

@@ -14,7 +14,7 @@ package struct ClusterMemberAccess: Sendable {
     package let loop: any NodeLoop
     /// Whether it runs and answers.
     package let isReachable: Bool
-    /// Whether it is reachable, and its metadata has caught up since its start.
+    /// Whether the node is reachable and its metadata has caught up since it started.
     package let knowsObjects: Bool
     /// Where clients connect; empty while the node's port is closed.
     package let listeners: [Listener]

@@ -3,8 +3,8 @@ internal import WarrenAuth
 internal import WarrenManagementModel
 internal import WarrenPattern
 
-/// The steps that add definitions to a broker. Making them checks every item, so that a file with a mistake changes
-/// nothing.
+/// The steps that add definitions to a broker. Every item is validated while the steps are planned, so a file with a
+/// mistake changes nothing.
 struct DefinitionsImport {
     typealias Step = ChangeSequence.Step
 
@@ -15,29 +15,30 @@ struct DefinitionsImport {
         var queues = NameTable<Bool>()
         /// The queues from before the import, which may have messages.
         var present: [QueueInfo] = []
-        /// The limit of queues and the default type that hold while the queues are declared.
+        /// The limit of queues and the default type that apply while the queues are declared.
         var queueLimit: Int?
         var isQuorumByDefault = false
     }
 
-    /// When a policy is set, in the order of the cases.
-    private enum Turn {
-        /// Before the declarations: it can cost no message, and new queues need it from their first moment.
+    /// The phase of the import in which a policy is set. The phases run in the order of the cases.
+    private enum Phase {
+        /// Before the declarations, because the policy cannot lose any message, and new queues need it from the start.
         case early
         /// After the bindings, because it may send messages along them.
         case late
-        /// After the other policies, because it gives up queues that those may take over.
+        /// After the other policies, because it stops matching queues that those may take over.
         case last
     }
 
     /// Users, vhosts, permissions and parameters.
     private var first: [TopologyChange] = []
     /// Policies and operator policies.
-    private var policies: [(change: TopologyChange, policy: Policy, turn: Turn)] = []
+    private var policies: [(change: TopologyChange, policy: Policy, phase: Phase)] = []
     /// The exchanges and queues that are not there yet.
     private var declarations: [Step] = []
     private var bindings: [Step] = []
-    /// Limits and default queue types. They come last: the definitions may hold queues from before these were set.
+    /// Limits and default queue types. They come last, because the definitions may contain queues that were declared
+    /// before these were set.
     private var last: [TopologyChange] = []
     /// The vhost that everything goes into; nil if each item names its own.
     private let target: String?
@@ -78,8 +79,9 @@ struct DefinitionsImport {
         }
     }
 
-    /// The steps in the order that risks least if the import is cut short. A policy comes after the exchanges that it may
-    /// send messages to, and after the policies that override it. Operator policies only lower limits, so they follow.
+    /// The steps in the order that risks least if the import is cut short. A policy comes after the exchanges that it
+    /// may send messages to, and after the policies that override it. Operator policies only lower limits, so they
+    /// follow.
     var stages: [[Step]] {
         let sorted = policies.sorted { one, other in
             switch (one.change, other.change) {
@@ -88,8 +90,9 @@ struct DefinitionsImport {
             default: one.policy.rank < other.policy.rank
             }
         }
-        // Each policy is a stage of its own: after an election a cluster may apply the changes of one slice in any order.
-        func stages(_ turn: Turn) -> [[Step]] { sorted.filter { $0.turn == turn }.map { [.change($0.change)] } }
+        // Each policy is a stage of its own: after an election a cluster may apply the changes of one slice in any
+        // order.
+        func stages(_ phase: Phase) -> [[Step]] { sorted.filter { $0.phase == phase }.map { [.change($0.change)] } }
         let before: [[Step]] = [first.map(Step.change)] + stages(.early)
         let after: [[Step]] = stages(.late) + stages(.last) + [last.map(Step.change)]
         return before + [declarations, bindings] + after
@@ -105,10 +108,8 @@ struct DefinitionsImport {
 
     private mutating func addSettings(of definitions: BrokerDefinitions, to copy: SettingsCopy) throws(EndpointError) {
         var settings = target == nil ? Self.settings(of: definitions) : []
-        // A user of the configuration is not stored: it would stay an administrator that no list shows.
-        settings.removeAll {
-            ($0.id.kind == .user || $0.id.kind.belongsToUser) && copy.users.user(named: $0.id.name) != nil
-        }
+        // Configured users are not stored. A stored copy would remain an administrator that no list shows.
+        settings.removeAll { copy.isOfConfiguredUser($0.id) }
         let own = VirtualHost(name: "").sortedExchanges
         for vhost in settings.vhosts where vhosts[vhost.name] == nil {
             for exchange in own {
@@ -122,7 +123,7 @@ struct DefinitionsImport {
             switch setting {
             case .vhost(let vhost):
                 if !copy.has(vhost: vhost.name) { first.append(.setSetting(.vhost(VhostMetadata(name: vhost.name)))) }
-                // RabbitMQ 3.10 writes only the names of vhosts: that must not remove a description.
+                // RabbitMQ 3.10 writes only the names of vhosts, and importing those must not remove a description.
                 if !vhost.isPlain { last.append(.setSetting(setting)) }
             case .vhostLimit: last.append(.setSetting(setting))
             case .operatorPolicy(let info): add(.setSetting(setting), of: try Policy(info), in: info.vhost)
@@ -170,22 +171,22 @@ struct DefinitionsImport {
     private mutating func add(_ change: TopologyChange, of policy: Policy, in vhost: String) {
         let present = vhosts[vhost]?.present ?? []
         var budget = Pattern.Budget()
-        var turn = Turn.early
+        var phase = Phase.early
         let pattern = try? Pattern(policy.pattern)
-        // A pattern that reaches the limit may match.
+        // If the matching limit is reached, assume that the pattern matches.
         if present.contains(where: { (try? pattern?.matches($0.name, budget: &budget)) != false }) {
-            let onlyPlaces = policy.definition.pairs.allSatisfy {
+            let onlyAffectsPlacement = policy.definition.pairs.allSatisfy {
                 $0.name.hasPrefix("ha-") || $0.name.hasSuffix("-locator")
             }
-            if !onlyPlaces { turn = .late }
+            if !onlyAffectsPlacement { phase = .late }
         } else if present.contains(where: {
             $0.policy.exact == policy.name.exact || $0.operatorPolicy.exact == policy.name.exact
         }) {
-            turn = .last
+            phase = .last
         } else if policy.definition[ExchangeArguments.alternate] != nil {
-            turn = .late
+            phase = .late
         }
-        policies.append((change, policy, turn))
+        policies.append((change, policy, phase))
     }
 
     private mutating func add(exchange: BrokerDefinitions.Declaration) throws(EndpointError) {
@@ -214,7 +215,9 @@ struct DefinitionsImport {
         let vhost = try vhost(queue.vhost, of: "queue '\(queue.name)'")
         guard !Self.isServerNamed(name), vhosts[vhost]?.queues[name] == nil else { return }
         let item = EmbeddedEndpoint.title(queue: name, vhost)
-        guard (1...255).contains(name.utf8.count) else { throw .refused(item, reason: "a name has 1 to 255 bytes") }
+        guard (1...Limits.shortStringBytes).contains(name.utf8.count) else {
+            throw .refused(item, reason: "a name has 1 to 255 bytes")
+        }
         var definition = QueueDefinition(
             isDurable: queue.durable, isAutoDelete: queue.autoDelete,
             arguments: try FieldTable(queue.arguments, about: item))

@@ -8,7 +8,9 @@ extension EmbeddedEndpoint {
     /// - Throws: `refused` if the name is invalid; `unreachable` if the node has stopped.
     package func declareVhost(name: String) async throws(EndpointError) {
         let resource = "vhost '\(name)'"
-        if name.isEmpty || name.utf8.count > 255 { throw .refused(resource, reason: "a name has 1 to 255 bytes") }
+        if name.isEmpty || name.utf8.count > Limits.shortStringBytes {
+            throw .refused(resource, reason: "a name has 1 to 255 bytes")
+        }
         try await change(.declareVirtualHost(name: name), about: resource)
     }
 
@@ -23,7 +25,7 @@ extension EmbeddedEndpoint {
     }
 
     /// Declares an exchange.
-    /// - Throws: `EndpointError.refused` with the engine's words.
+    /// - Throws: `EndpointError.refused` with the engine's error message.
     package func declareExchange(
         vhost: String, name: String, settings: ExchangeSettings
     ) async throws(EndpointError) {
@@ -39,7 +41,7 @@ extension EmbeddedEndpoint {
     }
 
     /// Deletes an exchange with its bindings.
-    /// - Throws: `EndpointError.refused` with the engine's words.
+    /// - Throws: `EndpointError.refused` with the engine's error message.
     package func deleteExchange(vhost: String, name: String, ifUnused: Bool) async throws(EndpointError) {
         let resource = Self.title(exchange: name, vhost)
         try Self.check(name: name, of: resource)
@@ -50,7 +52,7 @@ extension EmbeddedEndpoint {
     }
 
     /// Binds a queue or an exchange to an exchange.
-    /// - Throws: `EndpointError.refused` with the engine's words.
+    /// - Throws: `EndpointError.refused` with the engine's error message.
     package func bind(_ binding: BindingInfo) async throws(EndpointError) {
         let resource = try Self.resource(of: binding)
         let wanted = try Binding(binding, about: resource)
@@ -58,7 +60,7 @@ extension EmbeddedEndpoint {
     }
 
     /// Removes a binding.
-    /// - Throws: `EndpointError.notFound` where there is none like it.
+    /// - Throws: `EndpointError.notFound` if there is no such binding.
     package func unbind(_ binding: BindingInfo) async throws(EndpointError) {
         let resource = try Self.resource(of: binding)
         let wanted = try Binding(binding, about: resource)
@@ -75,7 +77,9 @@ extension EmbeddedEndpoint {
         if binding.source.isEmpty || binding.destination.isEmpty {
             throw .refused(resource, reason: ProtocolException.defaultExchange.text)
         }
-        if binding.routingKey.utf8.count > 255 { throw .refused(resource, reason: "a routing key has up to 255 bytes") }
+        if binding.routingKey.utf8.count > Limits.shortStringBytes {
+            throw .refused(resource, reason: "a routing key has up to 255 bytes")
+        }
         return resource
     }
 
@@ -94,7 +98,8 @@ extension EmbeddedEndpoint {
     }
 
     /// Reads messages from the head of a queue.
-    /// - Throws: `notFound` if there is no such queue; `refused` if the user or the queue may not be read so.
+    /// - Throws: `notFound` if there is no such queue; `refused` if the queue is exclusive or cannot be read now;
+    ///   `forbidden` if the user may not read it.
     package func getMessages(
         vhost: String, queue: String, count: Int, mode: AckMode, truncate: Int?
     ) async throws(EndpointError) -> [FetchedMessage] {
@@ -126,7 +131,8 @@ extension EmbeddedEndpoint {
     /// Closes a client's connection; the client is told the reason (320 CONNECTION_FORCED).
     /// - Throws: `notFound` if there is no such connection; `forbidden` if the user may not close the connection.
     package func closeConnection(name: String, reason: String) async throws(EndpointError) {
-        // For each node whether it has closed the connection; nil if it does not have it.
+        // For each node: true if it closed the connection, false if the user may not close it, and nil if the
+        // connection is not on that node.
         let found: [Bool?] = try await askAll { node, reply in
             guard let connection = node.clientConnections.first(where: { $0.name == name }) else {
                 return reply(.some(nil))

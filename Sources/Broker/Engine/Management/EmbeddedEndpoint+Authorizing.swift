@@ -3,10 +3,10 @@ package import WarrenManagementModel
 
 /// The endpoint for one user of the management API.
 extension EmbeddedEndpoint: Authorizing {
-    /// What the server needs to let a user in; nil if there is no such user.
+    /// The account that the server needs to authenticate a user, or nil if there is no such user.
     ///
-    /// A node that serves no clients may not know that a user was deleted, so the newest metadata of the cluster
-    /// answers then.
+    /// A node that is not serving clients may have missed a user's deletion. In that case the answer comes from the
+    /// node with the newest metadata.
     /// - Throws: `EndpointError.unreachable` if no running node has caught up since its start.
     package func account(of user: String) async throws(EndpointError) -> Account? {
         let look: @Sendable (Node, @escaping @Sendable (Lookup?) -> Void) -> Void = { node, reply in
@@ -39,12 +39,13 @@ extension EmbeddedEndpoint: Authorizing {
     func sees(clientsOf user: String?) -> Bool { account?.sees(clientsOf: user) ?? true }
 
     /// Throws unless the user's permissions allow a request about `resource`.
-    func permit(_ request: Request, in vhost: String, about resource: String) async throws(EndpointError) {
+    func permit(_ request: NodeRequest, in vhost: String, about resource: String) async throws(EndpointError) {
         let refusal = try await refusal(in: vhost) { rights throws(ProtocolException) in try rights.check(request) }
         if refusal != nil { throw .forbidden(resource, tagNeeded: nil) }
     }
 
-    /// Throws unless the user may publish a message; with the code and the text that a client would get, as in RabbitMQ.
+    /// Throws unless the user may publish a message. The error has the code and the text that a client would get, as in
+    /// RabbitMQ.
     func permit(
         _ message: OutgoingMessage, vhost: String, exchange: String, about resource: String
     ) async throws(EndpointError) {
@@ -59,13 +60,14 @@ extension EmbeddedEndpoint: Authorizing {
         if let refusal { throw .refused(resource, reason: "\(refusal.code.rawValue) \(refusal.text)") }
     }
 
-    /// Why a check of the user's rights fails; nil if it passes, and without a user.
+    /// Why a check of the user's rights fails; nil if it passes, or if the endpoint does not act for a user.
     private func refusal(
         in vhost: String, _ check: @escaping @Sendable (Rights) throws(ProtocolException) -> Void
     ) async throws(EndpointError) -> ProtocolException? {
         guard let user = account?.user.name else { return nil }
         let found: Result<ProtocolException?, EndpointError> = try await ask { node, reply in
-            // Its permissions may be out of date, and the request may go on to a node that serves.
+            // This node's permissions may be out of date, and the request could still be forwarded to a node that is
+            // serving.
             guard node.isServing else {
                 return reply(
                     .failure(

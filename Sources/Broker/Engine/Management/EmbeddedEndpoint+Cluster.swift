@@ -3,8 +3,8 @@ internal import WarrenManagementModel
 /// Combines the answers of several nodes into one.
 extension EmbeddedEndpoint {
     /// Asks all nodes that know the cluster's objects in parallel, or the single node. Returns the answers in the order
-    /// of the nodes; a node that stops meanwhile is left out. Only questions about the nodes themselves go to those that
-    /// are starting too.
+    /// of the nodes; a node that stops meanwhile is left out. With `evenStarting`, nodes that are still starting are
+    /// asked too, which suits only questions about the nodes themselves.
     func askAll<Value: Sendable>(
         evenStarting: Bool = false,
         _ work: @escaping @Sendable (Node, _ reply: @escaping @Sendable (Value?) -> Void) -> Void
@@ -28,8 +28,9 @@ extension EmbeddedEndpoint {
         throw cluster.members.contains(where: \.isReachable) ? starting : .unreachable(address, reason: "no node runs")
     }
 
-    /// Asks all nodes about objects. Which ones exist is said by `known`: the answer of the endpoint's own node, or else of
-    /// the node with the newest metadata. A node in a minority may have missed changes.
+    /// Asks all nodes about objects. `known` is the answer that decides which objects exist. It comes from the
+    /// endpoint's own node, or else from the node with the newest metadata, because a node in a minority may have
+    /// missed changes.
     func askAboutObjects<Value: Sendable>(
         _ work: @escaping @Sendable (Node, _ reply: @escaping @Sendable (Value) -> Void) -> Void
     ) async throws(EndpointError) -> (known: Value, all: [Value], nodes: [String]) {
@@ -58,7 +59,7 @@ extension EmbeddedEndpoint {
         }
         let resource = Self.title(queue: queue, vhost)
         guard let known = found ?? nil else { throw .notFound(resource) }
-        // A node that is no member of the queue does not know its leader.
+        // A node that is not a member of the queue does not know its leader.
         let led = known.name == nil ? try await quorumQueue(QueueID(vhost: vhost, name: queue))?.leader : nil
         guard let name = known.name ?? led else { return nil }
         if let loop = reachableLoop(of: name) { return loop }

@@ -10,10 +10,7 @@ extension EmbeddedEndpoint {
     package func definitions(vhost: String?) async throws(EndpointError) -> BrokerDefinitions {
         let copy = try await settingsCopy()
         let policies = try await policies(vhost: vhost)
-        let settings = copy.list(Setting.Kind.allCases, vhost: vhost).filter { setting in
-            let id = setting.id
-            return !(id.kind == .user || id.kind.belongsToUser) || copy.users.user(named: id.name) == nil
-        }
+        let settings = copy.list(Setting.Kind.allCases, vhost: vhost).filter { !copy.isOfConfiguredUser($0.id) }
         var definitions = BrokerDefinitions()
         if vhost == nil {
             definitions.users = settings.users

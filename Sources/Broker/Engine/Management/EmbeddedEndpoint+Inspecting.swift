@@ -93,8 +93,8 @@ extension EmbeddedEndpoint {
             node.visitQueues(
                 perSlice: Limits.listedPerSlice,
                 { queue in
-                    // A classic queue's home knows all its consumers. Of a quorum queue each node knows only its own
-                    // clients'.
+                    // A classic queue's home knows all its consumers. For a quorum queue, each node knows only the
+                    // consumers of its own clients.
                     guard vhost == nil || queue.virtualHost.name.exact == vhost.exact,
                         queue.relayed == nil
                     else { return }

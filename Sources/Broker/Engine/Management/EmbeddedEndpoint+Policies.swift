@@ -20,14 +20,14 @@ extension EmbeddedEndpoint {
     }
 
     /// Sets a policy, in place of one of the same name.
-    /// - Throws: `EndpointError.refused` with RabbitMQ's words.
+    /// - Throws: `EndpointError.refused` with RabbitMQ's error message.
     package func setPolicy(_ policy: PolicyInfo) async throws(EndpointError) {
         let settings = try Policy(checking: policy)
         try await change(.setPolicy(virtualHost: policy.vhost, settings), about: "vhost '\(policy.vhost)'")
     }
 
     /// Clears a policy.
-    /// - Throws: `EndpointError.notFound` where there is none of that name.
+    /// - Throws: `EndpointError.notFound` if there is no policy with that name.
     package func clearPolicy(vhost: String, name: String) async throws(EndpointError) {
         let resource = Self.title(policy: name, vhost)
         guard try await policies(vhost: vhost).contains(where: { $0.name.exact == name.exact }) else {
@@ -40,10 +40,11 @@ extension EmbeddedEndpoint {
 }
 
 extension Policy {
-    /// A policy of the management API that is valid. Throws `EndpointError.refused` with RabbitMQ's words.
+    /// Validates and converts a policy of the management API.
+    /// - Throws: `EndpointError.refused` with RabbitMQ's error message.
     init(checking policy: PolicyInfo) throws(EndpointError) {
         let resource = EmbeddedEndpoint.title(policy: policy.name, policy.vhost)
-        if policy.name.isEmpty || policy.name.utf8.count > 255 {
+        if policy.name.isEmpty || policy.name.utf8.count > Limits.shortStringBytes {
             throw .refused(resource, reason: "a name has 1 to 255 bytes")
         }
         if let refusal = policy.refusal { throw .refused(resource, reason: refusal) }

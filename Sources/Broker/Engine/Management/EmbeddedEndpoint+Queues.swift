@@ -21,7 +21,8 @@ extension EmbeddedEndpoint {
             by: request.sort.map { infos.sorted(by: $0, descending: request.descending) } ?? infos)
     }
 
-    /// Every queue with its figures. It is one page, because each page takes as long as all.
+    /// Every queue with its figures. They are fetched as one page, because any single page takes as long as the whole
+    /// list.
     /// - Throws: `unreachable` if the node has stopped.
     package func everyQueue(vhost: String?) async throws(EndpointError) -> [QueueInfo] {
         var whole = QueuePageRequest(vhost: vhost)
@@ -29,8 +30,8 @@ extension EmbeddedEndpoint {
         return try await queues(whole).items
     }
 
-    /// Describes some queues, each once and by the node that knows most about it. `describe` gets the names of the nodes
-    /// that are up.
+    /// Describes some queues, each once and by the node that knows most about it. `describe` gets the names of the
+    /// nodes that are up.
     private func rows<Value: Sendable, Queues: Collection<Queue?> & SendableMetatype>(
         perSlice: Int, up: [String]? = nil, of queues: @escaping @Sendable (Node) -> Queues,
         _ describe: @escaping @Sendable (Node, Queue, _ up: [String]) -> Value
@@ -54,7 +55,7 @@ extension EmbeddedEndpoint {
         guard lists.count > 1 else { return known }
         var best = known
         let positions = Dictionary(zip(best.lazy.map(\.id), best.indices)) { first, _ in first }
-        // Of nodes that know equally much the first counts, as in `quorumQueue`.
+        // If several nodes know equally much, the first one wins, as in `quorumQueue`.
         for list in lists.reversed() {
             for row in list where row.knowledge > .nothing {
                 if let position = positions[row.id], best[position].knowledge <= row.knowledge { best[position] = row }

@@ -4,7 +4,7 @@ package import WarrenManagementModel
 extension EmbeddedEndpoint: ReplicaInspecting {
     /// The members of a quorum queue, each as it describes itself. A member that cannot be asked has only its node's
     /// name.
-    /// - Throws: `notFound` if there is no such queue; `refused` if the queue is no quorum queue.
+    /// - Throws: `notFound` if there is no such queue; `refused` if the queue is not a quorum queue.
     package func replicas(vhost: String, queue: String) async throws(EndpointError) -> [ReplicaStatus] {
         let resource = Self.title(queue: queue, vhost)
         let found: QueueInfo = try await self.queue(vhost: vhost, name: queue)
@@ -20,7 +20,7 @@ extension EmbeddedEndpoint: ReplicaInspecting {
     }
 
     /// Adds a member on a node.
-    /// - Throws: If the queue is missing or no quorum queue, or its leader refuses the change or cannot be reached.
+    /// - Throws: If there is no such quorum queue, or its leader refuses the change or cannot be reached.
     package func addReplica(vhost: String, queue: String, node: String) async throws(EndpointError) {
         try await change(vhost, queue, node) { member, number throws(QuorumMember.Refusal) in
             try member.addReplica(on: number)
@@ -28,7 +28,7 @@ extension EmbeddedEndpoint: ReplicaInspecting {
     }
 
     /// Removes the member on a node.
-    /// - Throws: If the queue is missing or no quorum queue, or its leader refuses the change or cannot be reached.
+    /// - Throws: If there is no such quorum queue, or its leader refuses the change or cannot be reached.
     package func removeReplica(vhost: String, queue: String, node: String) async throws(EndpointError) {
         try await change(vhost, queue, node) { member, number throws(QuorumMember.Refusal) in
             try member.removeReplica(on: number)
@@ -36,7 +36,7 @@ extension EmbeddedEndpoint: ReplicaInspecting {
     }
 
     /// Moves the leader to the member on a node.
-    /// - Throws: If the queue is missing or no quorum queue, or its leader refuses the change or cannot be reached.
+    /// - Throws: If there is no such quorum queue, or its leader refuses the change or cannot be reached.
     package func transferLeader(vhost: String, queue: String, to node: String) async throws(EndpointError) {
         try await change(vhost, queue, node) { member, number throws(QuorumMember.Refusal) in
             try member.transferLeader(to: number)

@@ -33,7 +33,7 @@ extension EmbeddedEndpoint: Configuring {
     }
 
     /// Removes settings; see `Configuring`. Refuses to remove a user of the configuration or its permission, because
-    /// both would be there as before.
+    /// the configuration would still provide them.
     /// - Throws: `refused` if a setting belongs to the configuration; `unreachable` if the node has stopped.
     package func clear(_ ids: [Setting.ID]) async throws(EndpointError) {
         let copy = try await settingsCopy()

@@ -4,8 +4,8 @@ package import WarrenManagementModel
 /// The management endpoint of a node in this process: the same calls as for a remote broker, without a socket.
 ///
 /// A listing is collected on the node's loop in slices; sorting and paging happen here. In a cluster the endpoint asks
-/// all nodes in parallel for their part, and sends a change to the node that can carry it out. A node that has not caught
-/// up since its start counts as stopped, except in the list of nodes and in its own condition and figures.
+/// all nodes in parallel for their part, and sends a change to the node that can carry it out. A node that has not
+/// caught up since its start counts as stopped, except in the list of nodes and in its own condition and figures.
 package struct EmbeddedEndpoint: Inspecting, Administering {
     let loop: any NodeLoop
     /// The node's cluster; nil for a single node.
@@ -31,7 +31,7 @@ package struct EmbeddedEndpoint: Inspecting, Administering {
         self.address = address
     }
 
-    /// What the embedded engine can do.
+    /// The features that the embedded engine supports.
     /// - Throws: Never.
     package func capabilities() async throws(EndpointError) -> EndpointCapabilities {
         var capabilities = EndpointCapabilities.embedded(version: NodeConfiguration.version)
@@ -40,7 +40,7 @@ package struct EmbeddedEndpoint: Inspecting, Administering {
         return capabilities
     }
 
-    /// The broker at a glance.
+    /// The broker's totals and message rates, summed over all nodes.
     /// - Throws: `unreachable` if the node has stopped.
     package func overview() async throws(EndpointError) -> Overview {
         let (known, parts, _) = try await askAboutObjects { node, reply in
@@ -87,7 +87,7 @@ package struct EmbeddedEndpoint: Inspecting, Administering {
     }
 
     /// Declares a queue.
-    /// - Throws: `EndpointError.refused` with the engine's words.
+    /// - Throws: `EndpointError.refused` with the engine's error message.
     package func declareQueue(
         vhost: String, name: String, settings: QueueSettings
     ) async throws(EndpointError) {
@@ -106,7 +106,7 @@ package struct EmbeddedEndpoint: Inspecting, Administering {
     }
 
     /// Deletes a queue with its messages.
-    /// - Throws: `EndpointError.refused` with the engine's words.
+    /// - Throws: `EndpointError.refused` with the engine's error message.
     package func deleteQueue(
         vhost: String, name: String, ifEmpty: Bool, ifUnused: Bool
     ) async throws(EndpointError) {
@@ -117,7 +117,7 @@ package struct EmbeddedEndpoint: Inspecting, Administering {
     }
 
     /// Removes the ready messages of a queue and says how many there were.
-    /// - Throws: `notFound` if there is no such queue; `refused` with the engine's words.
+    /// - Throws: `notFound` if there is no such queue; `refused` with the engine's error message.
     package func purgeQueue(vhost: String, name: String) async throws(EndpointError) -> Int? {
         let count = try await carryOut(
             .purgeQueue(name: name), in: vhost, about: Self.title(queue: name, vhost),
@@ -128,8 +128,8 @@ package struct EmbeddedEndpoint: Inspecting, Administering {
 
     // MARK: Asking a node's loop
 
-    /// Asks a node; the endpoint's own, unless another is named. A node that is starting answers only about itself: until
-    /// it has caught up it knows no objects, or only old ones.
+    /// Asks the endpoint's own node, or `other` if it is given. A node that is still starting answers only with
+    /// `evenStarting`, because until it has caught up it knows no objects, or only outdated ones.
     func ask<Value: Sendable>(
         _ other: (any NodeLoop)? = nil, evenStarting: Bool = false,
         _ work: @escaping @Sendable (Node, _ reply: @escaping @Sendable (Value?) -> Void) -> Void
@@ -147,7 +147,7 @@ package struct EmbeddedEndpoint: Inspecting, Administering {
 
     /// Carries out a request about `resource`; returns the number of removed messages after a purge or a deletion.
     func carryOut(
-        _ request: Request, in vhost: String, about resource: String, on other: (any NodeLoop)? = nil
+        _ request: NodeRequest, in vhost: String, about resource: String, on other: (any NodeLoop)? = nil
     ) async throws(EndpointError) -> Int? {
         try await permit(request, in: vhost, about: resource)
         return try await outcome(about: resource, on: other) { $0.request(request, in: vhost, completed: $1) }
@@ -156,7 +156,7 @@ package struct EmbeddedEndpoint: Inspecting, Administering {
     /// Waits for the answer to some work about `resource`; returns how many messages it removed, if the answer says so.
     func outcome(
         about resource: String, on other: (any NodeLoop)? = nil,
-        of work: @escaping @Sendable (Node, _ completed: @escaping (Answer) -> Void) -> Void
+        of work: @escaping @Sendable (Node, _ completed: @escaping (NodeAnswer) -> Void) -> Void
     ) async throws(EndpointError) -> Int? {
         let outcome: Outcome = try await ask(other) { node, reply in
             work(node) { answer in
@@ -171,7 +171,7 @@ package struct EmbeddedEndpoint: Inspecting, Administering {
         case .done(let count):
             return count
         case .failed(ReplyCode.connectionForced.rawValue, _):
-            // No refusal: the other nodes may have the change, and commit it later.
+            // This is not a refusal, because the other nodes may have the change and commit it later.
             throw .server(status: 503, reason: "the node stopped or lost its majority before the change was confirmed")
         case .failed(let code, let text):
             // A vhost that does not exist is "not allowed" in AMQP.
@@ -190,7 +190,9 @@ package struct EmbeddedEndpoint: Inspecting, Administering {
 
     /// Refuses a name that is empty, too long or reserved for the broker.
     static func check(name: String, of resource: String) throws(EndpointError) {
-        if name.isEmpty || name.utf8.count > 255 { throw .refused(resource, reason: "a name has 1 to 255 bytes") }
+        if name.isEmpty || name.utf8.count > Limits.shortStringBytes {
+            throw .refused(resource, reason: "a name has 1 to 255 bytes")
+        }
         if name.hasPrefix("amq.") {
             throw .refused(resource, reason: "names that begin with 'amq.' belong to the broker")
         }

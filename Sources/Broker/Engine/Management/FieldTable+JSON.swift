@@ -16,7 +16,7 @@ extension FieldTable {
         if let flaw { throw .refused(resource, reason: "its arguments cannot be kept: \(flaw)") }
     }
 
-    /// The same without the check.
+    /// Makes a table of these arguments, sorted by name, without validating it.
     init(_ arguments: [String: JSONValue]) {
         let pairs = arguments.sorted { $0.key < $1.key }
         self.init(pairs.map { Pair(name: $0.key, value: FieldValue($0.value)) })
@@ -74,7 +74,7 @@ extension BasicProperties {
     init(json: [String: JSONValue], about resource: String) throws(EndpointError) {
         func text(_ name: String) throws(EndpointError) -> String? {
             guard let value = json[name] else { return nil }
-            guard let text = value.stringValue, text.utf8.count <= 255 else {
+            guard let text = value.stringValue, text.utf8.count <= Limits.shortStringBytes else {
                 throw .refused(resource, reason: "property '\(name)' is text of up to 255 bytes")
             }
             return text

@@ -9,7 +9,8 @@ struct EncodedMessage: Sendable {
     let body: [UInt8]
 
     init(_ message: OutgoingMessage, exchange: String, about resource: String) throws(EndpointError) {
-        guard exchange.utf8.count <= 255, message.routingKey.utf8.count <= 255 else {
+        guard exchange.utf8.count <= Limits.shortStringBytes, message.routingKey.utf8.count <= Limits.shortStringBytes
+        else {
             throw .refused(resource, reason: "exchange and routing key have up to 255 bytes")
         }
         guard UInt64(message.payload.count) <= Limits.messageBytes else {
@@ -28,8 +29,9 @@ struct EncodedMessage: Sendable {
 }
 
 extension Node {
-    /// Publishes for the control plane, like a client with confirms. Calls `completed` on the loop when that client would
-    /// get its confirm, with whether the message has reached a queue; or with an error in place of a `basic.nack`.
+    /// Publishes a message for the control plane, like a client in confirm mode. Calls `completed` on the loop when
+    /// that client would get its confirm. The result says whether the message reached a queue, and is an error in place
+    /// of a `basic.nack`.
     func publish(
         _ message: EncodedMessage, vhost: String, exchange: String, about resource: String,
         _ completed: @escaping (Result<Bool, EndpointError>) -> Void
@@ -43,14 +45,14 @@ extension Node {
         }
         awaitConfirm(from: queues, outcome) { failure in
             guard let failure else { return completed(.success(!queues.isEmpty)) }
-            // A refusal by a queue here has RabbitMQ's words.
+            // A refusal by a local queue keeps RabbitMQ's exact message.
             let others = queues.count > 1 && outcome != .refused ? "; other queues may have it" : ""
             let reason = failure.code == .notFound ? failure.text : failure.explanation
             completed(.failure(.refused(resource, reason: reason + others)))
         }
     }
 
-    /// Gives a message to the queues that it is routed to. Returns them, and what those on this node made of it.
+    /// Gives a message to the queues that it is routed to. Returns those queues and the outcome for the local ones.
     private func put(
         _ message: EncodedMessage, vhost: String, exchange: String, about resource: String
     ) throws(EndpointError) -> ([Queue], PublishOutcome) {
@@ -68,7 +70,7 @@ extension Node {
     }
 
     private func put(
-        _ message: EncodedMessage, header: UnsafeRawBufferPointer, on route: Route, about resource: String
+        _ message: EncodedMessage, header: UnsafeRawBufferPointer, on route: CachedRoute, about resource: String
     ) throws(EndpointError) -> ([Queue], PublishOutcome) {
         guard let scan = try? ContentHeaderScan(payload: header) else {
             throw .refused(resource, reason: "the properties cannot be written")

@@ -39,7 +39,8 @@ final class QuorumFetch {
                 if let how { queue.settle(entry.subscription, entry.sequence, how) }
                 node.store.release(entry.record)
                 begin(in: node, completed)
-            // Messages that have been taken are gone from the queue: without this answer they would be lost.
+            // A failure is reported only before the first message. Messages that were already taken have left the
+            // queue, and would be lost unless they are returned.
             case .failed(let exception) where messages.isEmpty:
                 giveBack()
                 completed(.failure(exception))

@@ -13,10 +13,17 @@ struct SettingsCopy: Sendable {
         hosts = node.topology.virtualHosts.mapValues(\.settings)
     }
 
+    /// Whether a setting is a configured user, or belongs to one.
+    func isOfConfiguredUser(_ id: Setting.ID) -> Bool {
+        guard id.kind == .user || id.kind.belongsToUser else { return false }
+        return users.user(named: id.name) != nil
+    }
+
     func has(vhost: String) -> Bool { hosts[vhost] != nil }
     func has(user: String) -> Bool { global.has(.user, user) || users.user(named: user) != nil }
 
-    /// The settings as they count: with the users of the configuration, and without those of users that are gone.
+    /// The effective settings. They include the configured users, and leave out the settings of users that have been
+    /// deleted.
     func list(_ kinds: [Setting.Kind], vhost: String? = nil, name: String? = nil) -> [Setting] {
         let fixed = users.fixed.map(\.name).filter { name == nil || $0.exact == name.exact }
         func stored(_ kind: Setting.Kind, in table: SettingTable) -> [Setting] {

@@ -1,4 +1,4 @@
-/// Whether memory or disk is short, and which publishers wait for that reason. `Node.checkMemory` supplies the figures.
+/// The node's memory and disk alarms, and the publishers that they block. `Node.checkMemory` supplies the measurements.
 struct Alarms {
     private(set) var isMemoryShort = false
     private(set) var isDiskShort = false
@@ -11,25 +11,28 @@ struct Alarms {
     /// Bytes outside the message store at the last measurement.
     private(set) var otherMemory = 0
     private(set) var queueScan = QueueMemoryScan()
-    /// Connections that are not read; a connection is here once for each channel that had to wait.
+    /// Connections from which the node has stopped reading. A connection appears once for each channel that had to
+    /// wait.
     private(set) var paused: [Connection] = []
 
     private let memoryLimit: Int
     private var lastCheck: Instant
     private var hasTimer = false
-    /// Measurements since the last event: a measurement sees the effect of the ticks before.
+    /// The number of measurements since the node last did any work.
     private var quietChecks = 0
+    /// One measurement is not enough, because it only sees the effect of the ticks before it.
+    private static let quietChecksUntilIdle = 2
 
     init(memoryLimit: Int, now: Instant) {
         self.memoryLimit = memoryLimit
         lastCheck = now
     }
 
-    /// Whether publishers are not read: memory or disk is short.
+    /// Whether the memory alarm or the disk alarm is raised. The node does not read from publishers during an alarm.
     @inline(__always)
     var isShort: Bool { isMemoryShort || isDiskShort }
 
-    /// What is short, in the words that RabbitMQ sends with `connection.blocked`.
+    /// The reason for the alarm, as RabbitMQ sends it with `connection.blocked`.
     var shortageReason: String {
         switch (isMemoryShort, isDiskShort) {
         case (true, true): "low on memory & disk"
@@ -54,7 +57,8 @@ struct Alarms {
 
     /// An idle node skips the scan, which visits every queue.
     mutating func beginScanUnlessIdle(_ queues: borrowing SlotList<Queue>) {
-        if quietChecks < 2 || isShort || !paused.isEmpty || publishAllowance != .max { queueScan.begin(queues) }
+        let limitsPublishers = isShort || !paused.isEmpty || publishAllowance != .max
+        if quietChecks < Self.quietChecksUntilIdle || limitsPublishers { queueScan.begin(queues) }
     }
 
     /// Scans the next slice of queues; returns whether the scan has ended.
@@ -65,7 +69,8 @@ struct Alarms {
     /// When memory is tight, each connection may publish only a small part of the memory that is left until the next
     /// check. This slows down a publisher that floods the node, while the others continue as before.
     mutating func shareRoom(memoryInUse: Int) {
-        // A message takes more memory when a client holds it unacknowledged: expect that of all ready messages.
+        // An unacknowledged message takes more memory than a ready one. Assume that all ready messages will be
+        // delivered.
         let growth = MemoryLayout<UnackedDelivery>.stride - MemoryLayout<QueueEntry>.stride
         let expected = memoryInUse + growth * queueScan.sums.readyMessages
         let isTight = expected > memoryLimit / 100 * Limits.memoryTightPercent
@@ -75,7 +80,8 @@ struct Alarms {
 
     mutating func endMeasurement() { quietChecks += 1 }
 
-    /// Raises the memory alarm above the limit, and clears the alarm well below. Returns whether the alarm is new.
+    /// Raises the memory alarm above the limit, and clears it when usage has fallen well below the limit. Returns
+    /// whether the alarm is new.
     mutating func update(memoryInUse: Int) -> Bool {
         let wasShort = isMemoryShort
         isMemoryShort =
@@ -89,7 +95,7 @@ struct Alarms {
         isDiskShort = diskFree.map { $0 / nodes < needed } ?? false
     }
 
-    /// The deadline for a timer that brings the next check about; nil if such a timer is set already.
+    /// Returns the deadline for a timer that triggers the next check, or nil if such a timer is already set.
     mutating func requestTimer() -> Instant? {
         guard !hasTimer else { return nil }
         hasTimer = true

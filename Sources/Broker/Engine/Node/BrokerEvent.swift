@@ -1,5 +1,5 @@
 /// A broker event that becomes one line of the log. The log counts equal events instead of repeating them, so an event
-/// names neither a port nor a time. Names that clients chose are included unchanged, passwords never.
+/// contains neither a port nor a time. Names chosen by clients are included unchanged. Passwords are never included.
 package enum BrokerEvent: Hashable, Sendable {
     /// How serious an event is.
     package enum Level: Sendable {
@@ -22,7 +22,7 @@ package enum BrokerEvent: Hashable, Sendable {
     case publishersBlocked(reason: String?)
     /// A quorum queue that dead-letters at least once has a dead letter that no queue takes.
     case keepsDeadLetters(queue: String, vhost: String)
-    /// The pattern of a policy gave no answer for a queue or an exchange, which therefore has the safest settings.
+    /// A policy's pattern could not be evaluated for a queue or an exchange, so the safest settings apply to it.
     case policyInDoubt(String, cause: String)
     /// This node leads the cluster's metadata from now on.
     case leadsMetadata
@@ -30,10 +30,11 @@ package enum BrokerEvent: Hashable, Sendable {
     case leadsQueue(name: String, vhost: String)
     /// Another node went down, or came back up.
     case node(name: String, isUp: Bool)
-    /// False: this node reaches no majority and has closed its clients' connections. True: it serves clients again.
+    /// This node has started serving clients again (true), or has lost the majority and closed its clients' connections
+    /// (false).
     case serves(Bool)
 
-    /// How serious the event is.
+    /// The level at which the event is logged.
     package var level: Level {
         switch self {
         case .loginRefused, .connectionClosed, .channelClosed, .keepsDeadLetters, .publishersBlocked(.some),
@@ -79,7 +80,7 @@ extension Connection {
     var address: String { peer.lastIndex(of: ":").map { String(peer[..<$0]) } ?? peer }
 
     /// Logs why the broker closes the connection. A relayed connection is logged by the node that its client uses. A
-    /// shutdown of the broker is not logged: it is no client's error.
+    /// shutdown of the broker is not logged, because it is not a client's error.
     func reportClose(_ reason: String) {
         guard !isRelay, !node.isShuttingDown, phase != .closing, phase != .closed else { return }
         node.report(.connectionClosed(user: user, address: address, reason: reason))

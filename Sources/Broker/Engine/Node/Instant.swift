@@ -1,5 +1,5 @@
-/// A moment on a node's clock, which never goes back, in nanoseconds. The node's caller passes the time in, so that the
-/// simulator can control it.
+/// A point in time on a node's monotonic clock. The node's caller passes the time in, so that the simulator can control
+/// it.
 package struct Instant: Hashable, Comparable, Sendable {
     /// Nanoseconds since the clock's beginning.
     package let nanoseconds: UInt64
@@ -15,7 +15,7 @@ package struct Instant: Hashable, Comparable, Sendable {
         Instant(nanoseconds: nanoseconds &+ milliseconds &* 1_000_000)
     }
 
-    /// Whole milliseconds from `earlier` to here; 0 when `earlier` is later.
+    /// The whole milliseconds that have passed since `earlier`, or 0 if `earlier` is in the future.
     package func milliseconds(since earlier: Instant) -> UInt64 {
         nanoseconds > earlier.nanoseconds ? (nanoseconds - earlier.nanoseconds) / 1_000_000 : 0
     }

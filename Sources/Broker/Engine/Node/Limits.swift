@@ -1,4 +1,4 @@
-/// The limits of a node, each one named. Sizes are bytes unless the name says otherwise.
+/// The limits of a node. Sizes are in bytes unless the name says otherwise.
 enum Limits {
     /// Largest frame (RabbitMQ's `frame_max`).
     static let frameMax: UInt32 = 131_072
@@ -6,12 +6,14 @@ enum Limits {
     static let headerBytes = Int(frameMax) - 8
     /// Before tuning no frame may be larger (AMQP 0-9-1 §1.4.2.6, frame-min-size).
     static let frameMin: UInt32 = 4096
-    /// Most channels in a connection (RabbitMQ's `channel_max`).
+    /// Maximum number of channels per connection (RabbitMQ's `channel_max`).
     static let channelMax: UInt16 = 2047
     /// Seconds proposed between heartbeats (RabbitMQ's `heartbeat`).
     static let heartbeatSeconds: UInt16 = 60
     /// Seconds a client has to get from connecting to an open connection (RabbitMQ's `handshake_timeout`).
     static let handshakeSeconds: UInt64 = 10
+    /// Longest short string of AMQP, such as a name or a routing key.
+    static let shortStringBytes = 255
     /// Largest message (RabbitMQ's `max_message_size` in 3.x).
     static let messageBytes: UInt64 = 134_217_728
     /// Bodies above this are kept and sent in chunks of this size.
@@ -19,67 +21,78 @@ enum Limits {
     /// Bytes sent to one connection per tick, so that the others get their turn. More than `quorumBytesPerTick` and one
     /// frame together: otherwise one large message would take the room that is left for the classic queues.
     static let outboundBytesPerTick = 393_216
-    /// How many of these deliveries from other nodes may take, and how many are taken when those of quorum queues stop.
-    /// Both are written before the deliveries of the classic queues here, and would leave these no room.
+    /// The outbound buffer sizes at which deliveries from other nodes, and deliveries from quorum queues, stop for the
+    /// tick. Both kinds are written before the deliveries of local classic queues, and would otherwise leave no room
+    /// for them.
     static let relayedBytesPerTick = 163_840
     static let quorumBytesPerTick = 212_992
     /// Outbound memory that an idle connection keeps.
     static let idleOutboundBytes = 65_536
-    /// Bytes of frames that a connection holds back for channels that wait for an answer; above this it stops reading.
+    /// Bytes of frames that a connection holds back for channels that wait for an answer; above this, it stops reading.
     static let heldBackBytes = 1_048_576
+    /// A connection reads again when the frames that it holds back have fallen below this.
+    static let heldBackResumeBytes = heldBackBytes / 2
+    /// A channel compacts its buffer of held-back frames when it has handled more than this.
+    static let heldBackCompactionBytes = heldBackBytes / 16
     /// Messages that one queue delivers in one go before others have their turn.
     static let deliveriesPerTurn = 1024
     /// Deliveries of all queues in one tick.
     static let deliveriesPerTick = 4096
+    /// For every this many waiting tasks, a tick may run one more of them.
+    static let waitingTasksPerExtraTask = 16
     /// Entries released, requeued or listed in one slice of a long task.
     static let sliceEntries = 2048
     /// Messages dead-lettered in one tick, and their approximate bytes.
     static let deadLettersPerTick = 128
     static let deadLetterBytesPerTick = 1_048_576
-    /// Dead-lettering that finds no room at the target is retried after this, nanoseconds.
+    /// The pause before dead-lettering is retried when the target queue is full.
     static let deadLetterPauseNanoseconds: UInt64 = 1_000_000
-    /// Most different keys in the `CC` and `BCC` of a message. Each is routed by itself, within one tick.
+    /// Maximum number of distinct keys in the `CC` and `BCC` of a message. They are all routed in the same tick.
     static let copyKeys = 256
-    /// Bytes of the keys in a message's `BCC`. They must fit into one frame of a relay, beside the ids of `relayQueues`.
+    /// Bytes of the keys in a message's `BCC`. They must fit into one frame of a relay, beside the ids of
+    /// `relayQueues`.
     static let blindCopyBytes = 32_768
-    /// Direct replies that wait for their clients may together take this part (1/8) of the memory limit.
+    /// Direct replies that wait for their clients may together take this fraction (1/8) of the memory limit.
     static let repliesPart = 8
     /// How many `connection.close` of one client are answered after the first.
     static let repeatedCloses = 4096
-    /// The longest pause before a quorum queue offers again a dead letter that it keeps, milliseconds.
+    /// The longest pause before a quorum queue retries a dead letter that it has kept.
     static let keptDeadLetterMilliseconds: UInt64 = 1000
-    /// How long the deletion of a queue waits for its last dead letters, milliseconds.
+    /// How long the deletion of a queue waits for its last dead letters.
     static let deletionMilliseconds: UInt64 = 30_000
     /// How long any other request waits until its queue has dropped expired and surplus messages.
     static let catchUpMilliseconds: UInt64 = 1000
-    /// A dead letter can be refused by its target queue, dead-lettered again, and so on: how deep that may nest in one
-    /// call, and how many refused messages may wait for a later tick.
+    /// A dead letter can be refused by its target queue, dead-lettered again, and so on. These limit how deeply that
+    /// may nest in one call, and how many refused messages may wait for a later tick.
     static let deadLetterDepth = 8
     static let refusedDeadLetters = 65_536
-    /// How long journal records that no client waits for are collected before they are written, milliseconds.
+    /// How long journal records that no client waits for are collected before they are written.
     static let flushMilliseconds: UInt64 = 10
     /// A journal of fewer segments is not compacted.
     static let minJournalSegments = 4
     /// The journal is compacted when it is this many times as large as the data it must keep.
     static let journalFactor = 3
-    /// While the disk is short, the journal may be larger than that data by this part (1/4) only.
+    /// During a disk alarm, the journal may exceed that data by only this fraction (1/4).
     static let shortDiskPart = 4
     /// Records checked, and bytes written, in one slice of compaction.
     static let rewrittenPerSlice = 512
     static let rewrittenBytesPerSlice = 262_144
-    /// How often compaction tries one segment: a message that moves during one try is found by the next.
+    /// How many times compaction tries one segment. A message that moves during one attempt is found by the next.
     static let rewritingAttempts = 3
     /// Bytes waiting for the disk above which publishers are no longer read, and above which compaction pauses.
     static let journalPendingBytes = 33_554_432
     static let rewritingPendingBytes = 8_388_608
-    /// When messages take more than this part (1/8) of the memory limit, those that are on disk leave memory.
+    /// While the disk is busy, the bytes of one snapshot that may wait for it.
+    static let busySnapshotPendingBytes = rewritingPendingBytes / 8
+    /// When messages take more than this fraction (1/8) of the memory limit, those that are on disk are evicted from
+    /// memory.
     static let warmPart = 8
-    /// When more than this part (1/16) of the memory limit is wasted between messages, they are packed together.
+    /// When more than this fraction (1/16) of the memory limit is wasted between messages, they are packed together.
     static let idlePart = 16
     /// Bytes and messages at the head of each queue that always stay in memory.
     static let keptWarmBytes = 1_048_576
     static let keptWarm = 1024
-    /// A transient message in more queues than this is not written down to free memory.
+    /// A transient message in more queues than this is not written to disk to free memory.
     static let spilledCopies: UInt32 = 4
     /// Messages moved out of memory in one tick, and queues visited for it.
     static let evictedPerTick = 1024
@@ -93,9 +106,9 @@ enum Limits {
     /// Unacknowledged deliveries, and channels, visited in one slice.
     static let unackedPerSlice = 1024
     static let channelsPerSlice = 64
-    /// Stalled consumers of a connection above which cancelled ones are forgotten.
+    /// When a connection has more stalled consumers than this, it removes the cancelled ones from its list.
     static let stalledConsumers = 64
-    /// Timers above which a node drops those that are no longer needed.
+    /// When a node has more timers than this, it drops those that are no longer needed.
     static let maxTimers = 4096
     /// Consumers ended in one slice.
     static let consumersPerSlice = 1024
@@ -105,50 +118,52 @@ enum Limits {
     static let changesPerSlice = 32
     /// Queues whose counters are read in one slice.
     static let countedPerSlice = 256
-    /// Pattern-matching steps in one slice when policies are matched to queues, and what each queue counts besides.
+    /// Pattern-matching steps in one slice when policies are matched to queues, and the additional steps charged for
+    /// each queue.
     static let policyStepsPerSlice = 65_536
     static let policyStepsPerQueue = 64
     /// Pattern-matching steps that the policies of a vhost share for one name: twice the limit of one match.
     static let policyStepsPerName = 400_000
-    /// How long the nodes wait for the end of an import without hearing of it, milliseconds.
+    /// How long the nodes wait for an import to end when they receive no updates about it.
     static let importMilliseconds: UInt64 = 10_000
-    /// How often queues look whether their limits are final while that may take long, milliseconds.
+    /// How often the importing node tells the others that an import is still running.
+    static let importReminderMilliseconds = importMilliseconds / 4
+    /// How often queues check whether their limits are final, when that may take a long time.
     static let heldLimitsMilliseconds: UInt64 = 50
     /// A list describes a queue's consumers only up to this many.
     static let consumersListed = 16
-    /// How long a change of a cluster's metadata may wait to be applied, milliseconds (RabbitMQ: Khepri's default
-    /// time-out).
+    /// How long a change of a cluster's metadata may wait to be applied (RabbitMQ: Khepri's default timeout).
     static let proposalMilliseconds: UInt64 = 30_000
-    /// How long such a change may wait while no leader is known, milliseconds: on busy disks an election takes that
-    /// long.
+    /// How long a metadata change may wait while no leader is known. On busy disks an election can take this long.
     static let leaderlessMilliseconds: UInt64 = 3_000
-    /// How long the answer to such a change waits for other nodes that are up to apply it too, milliseconds.
-    static let untoldMilliseconds: UInt64 = 3_000
-    /// A change that is not applied is sent to the leader again after this, milliseconds.
+    /// How long the answer to a metadata change waits for the other running nodes to apply the change too.
+    static let pendingAnswerMilliseconds: UInt64 = 3_000
+    /// The delay before a change that has not been applied is sent to the leader again.
     static let proposalRetryMilliseconds: UInt64 = 300
-    /// The deletion of an expired queue is tried again after this, milliseconds (RabbitMQ: `quorum_tick_interval`).
+    /// The delay before the deletion of an expired queue is retried (RabbitMQ: `quorum_tick_interval`).
     static let unusedRetryMilliseconds: UInt64 = 5_000
     /// Flushes of one Raft group in one tick.
     static let flushesPerTick = 8
     /// A piece of a snapshot, in the journal and on a link.
     static let snapshotPieceBytes = 131_072
-    /// Pause between two slices of a snapshot, nanoseconds.
+    /// Pause between two slices of a snapshot.
     static let snapshotPauseNanoseconds: UInt64 = 1_000_000
     /// To free old segments, Raft groups write new snapshots and the node writes its topology again, but only if the
     /// journal is this many times as large as what they write.
     static let snapshotGain = 4
-    /// Commands for a quorum queue that are not confirmed are sent again after this, milliseconds.
+    /// The delay before unconfirmed commands for a quorum queue are sent again.
     static let quorumRetryMilliseconds: UInt64 = 300
-    /// A millisecond later for each time so many bytes: large commands take long to reach the disks of a majority.
+    /// That delay grows by one millisecond per this many bytes, because large commands take longer to reach the disks
+    /// of a majority.
     static let quorumRetryBytes = 16_384
-    /// The same while no leader is known, milliseconds.
+    /// The retry delay while no leader is known.
     static let quorumLeaderlessMilliseconds: UInt64 = 20
     /// Deliveries that a leader sends to another node in one go, in bytes; a single one may be larger.
     static let quorumDeliveredBytes = 4_194_304
     /// Bytes of unconfirmed commands for one quorum queue above which its publishers are no longer read.
     static let quorumQueueBacklogBytes = 16_777_216
-    /// The same while more than `quorumBacklogBytes` wait for all quorum queues together. It is not 0, so that stuck
-    /// queues do not stop publishers to the others.
+    /// The lower limit per queue that applies while more than `quorumBacklogBytes` wait for all quorum queues together.
+    /// It is not 0, so that stuck queues do not stop publishers to the others.
     static let quorumQueueShareBytes = 1_048_576
     static let quorumBacklogBytes = 134_217_728
     /// Deliveries of one consumer that may wait for room in its connection; further ones stay in the queue.
@@ -164,7 +179,7 @@ enum Limits {
     static let quorumKeptBytes = 1_048_576
     /// Flow-control window of a relay between two nodes, in each direction.
     static let relayWindowBytes = 1_048_576
-    /// Most bytes in one frame of a relay.
+    /// Maximum size of one frame of a relay.
     static let relayPieceBytes = 262_144
     /// Bytes waiting for a relay above which its client is no longer read.
     static let relayWaitingBytes = 4_194_304
@@ -178,7 +193,7 @@ enum Limits {
     /// approximate bytes; a single transaction may be larger.
     static let rolledForwardSteps = 1_024
     static let rolledForwardBytes = 1_048_576
-    /// A transaction that could not be sent is tried again after this, milliseconds.
+    /// The delay before a transaction that could not be sent is retried.
     static let rollForwardRetryMilliseconds: UInt64 = 50
     /// Largest transaction for one quorum queue, which stores it as one log entry; and largest `OutboxManifest` of a
     /// transaction.
@@ -194,19 +209,19 @@ enum Limits {
     /// Changes of mirrored queues in one entry of the metadata.
     static let mirrorChanges = 256
     /// While mirrors are missing or out of sync, placement is reviewed at this interval, and a change that is not
-    /// applied is proposed again after this, nanoseconds.
+    /// applied is proposed again after this delay.
     static let mirrorReviewNanoseconds: UInt64 = 100_000_000
     static let mirrorRetryNanoseconds: UInt64 = 1_000_000_000
-    /// A mirror in sync that has never answered is given up after so many heartbeats of the leader's node: ten seconds.
+    /// A synchronised mirror that has never answered is dropped after this many heartbeats of the leader's node (ten
+    /// seconds).
     static let mirrorSilenceHeartbeats: UInt64 = 100
-    /// How long a node must be down before its transient queues are deleted, milliseconds.
+    /// How long a node must be down before its transient queues are deleted.
     static let nodeDownMilliseconds: UInt64 = 1_000
     /// Requests carried out in one tick.
     static let requestsPerTick = 256
     /// Longest interval between checks for deliveries that are unacknowledged for too long (RabbitMQ's channel tick).
     static let deliveryAckCheckMilliseconds: UInt64 = 60_000
-    /// How long a request of the control plane may wait for its answer, milliseconds: a quorum queue without a leader
-    /// does not answer.
+    /// How long a request of the control plane may wait for its answer. A quorum queue without a leader never answers.
     static let controlMilliseconds: UInt64 = 60_000
     /// Messages that the control plane may read at once.
     static let maxFetched = 10_000
@@ -214,20 +229,20 @@ enum Limits {
     static let fetchedBodyBytes = 33_554_432
     /// Interval between two readings of the counters.
     static let samplingMilliseconds: UInt64 = 1000
-    /// Interval between two checks of the memory in use and of the free disk space. What `diskFreeLimit` keeps free must
-    /// last from one check to the next.
+    /// Interval between two checks of the memory in use and of the free disk space. What `diskFreeLimit` keeps free
+    /// must last from one check to the next.
     static let memoryCheckMilliseconds: UInt64 = 100
-    /// Number of these checks until unacknowledged messages may leave memory again.
+    /// The number of memory checks before unacknowledged messages may be evicted again.
     static let evictionWindows: UInt64 = 10
-    /// Above this part of the memory limit, publishers share the memory that is left.
+    /// Above this percentage of the memory limit, publishers share the memory that is left.
     static let memoryTightPercent = 80
-    /// One connection may fill this part (1/64) of the memory that is left until the next check.
+    /// One connection may fill this fraction (1/64) of the memory that is left until the next check.
     static let memoryShares = 64
     /// What a connection may always publish until the next check, however little memory is left.
     static let minPublishedBytes = 16_384
-    /// To how many queues together one connection's messages may go until the next check. A small message for very many
-    /// queues takes far more memory than the bytes that are read.
+    /// The number of queue entries that one connection's publishes may create between two checks. A small message that
+    /// is routed to very many queues takes far more memory than its size suggests.
     static let publishedCopies = 1_000_000
-    /// Publishers are read again when memory in use has fallen to this part of the limit.
+    /// Publishers are read again when memory in use has fallen to this percentage of the limit.
     static let memoryResumePercent = 90
 }

@@ -3,7 +3,7 @@ internal import WarrenAMQP
 /// Requests of the control plane, which are answered by a callback instead of a frame.
 extension Node {
     /// Carries out a request and calls `completed` on the loop when it has been answered.
-    func request(_ request: Request, in host: String, completed: @escaping (Answer) -> Void) {
+    func request(_ request: NodeRequest, in host: String, completed: @escaping (NodeAnswer) -> Void) {
         guard let virtualHost = topology.virtualHosts[host] else {
             completed(.failed(ProtocolException(.notFound, "no vhost '\(host)'")))
             return
@@ -12,15 +12,15 @@ extension Node {
         submit(request, from: .control(awaitAnswer(completed)), in: virtualHost)
     }
 
-    /// Returns the number under which `completed` gets its answer: an error if there is none in time.
-    func awaitAnswer(_ completed: @escaping (Answer) -> Void) -> UInt64 {
+    /// Registers `completed` and returns the request's number. The callback gets an error if no answer arrives in time.
+    func awaitAnswer(_ completed: @escaping (NodeAnswer) -> Void) -> UInt64 {
         let number = expectAnswer(completed)
         timers.insert(Timer(deadline: now.advanced(milliseconds: Limits.controlMilliseconds), target: .control(number)))
         return number
     }
 
-    /// The same without a time limit, for work that has its own.
-    func expectAnswer(_ completed: @escaping (Answer) -> Void) -> UInt64 { controlAnswers.add(completed) }
+    /// Like `awaitAnswer`, but without a timeout, for work that has its own.
+    func expectAnswer(_ completed: @escaping (NodeAnswer) -> Void) -> UInt64 { controlAnswers.add(completed) }
 
     /// Drops all requests, and tells the callers in the control plane that the node stops.
     func failRequests() {
@@ -28,25 +28,25 @@ extension Node {
         for completed in controlAnswers.removeAll() { completed(.failed(.brokerStops)) }
     }
 
-    func answerControl(_ number: UInt64, _ answer: Answer) {
+    func answerControl(_ number: UInt64, _ answer: NodeAnswer) {
         if let completed = controlAnswers.remove(number) { return completed(answer) }
-        // The caller got an error meanwhile: the message goes back.
+        // The caller has already received an error, so the message goes back to its queue.
         guard case .got(let entry, let queue) = answer else { return }
         queue.quorum?.end(entry.subscription)
         queue.putBack(entry)
     }
 
-    /// Visits every queue that there is now in the order of declaration, some in each tick, then calls `finished`. By
-    /// default a visit must be as quick as reading counters.
+    /// Visits the existing queues in the order of their declaration, a slice per tick, and then calls `finished`. The
+    /// default slice size assumes that a visit is as quick as reading counters.
     func visitQueues(
         perSlice: Int = Limits.countedPerSlice, _ visit: @escaping (Queue) -> Void,
         finished: @escaping () -> Void
     ) {
-        // With its gaps: a copy without them would hold the loop.
+        // Pass the list with its gaps, because making a compact copy would block the loop.
         self.visit(topology.queues.slots, perSlice: perSlice, visit, finished: finished)
     }
 
-    /// The same for some queues; gaps and deleted queues are skipped.
+    /// Like `visitQueues`, for the given queues. Gaps and deleted queues are skipped.
     func visit(
         _ queues: some Collection<Queue?>, perSlice: Int, _ visit: @escaping (Queue) -> Void,
         finished: @escaping () -> Void
@@ -60,15 +60,15 @@ extension Node {
         inTicks(clientConnections, { if $0.phase != .closed { visit($0) } }, finished: finished)
     }
 
-    /// Visits their channels, by connection and number, some in each tick, then calls `finished`.
+    /// Visits the clients' channels, by connection and number, some in each tick, then calls `finished`.
     func visitChannels(_ visit: @escaping (Channel) -> Void, finished: @escaping () -> Void) {
         // A channel does not keep its connection alive.
         let channels = clientConnections.flatMap { connection in connection.sortedChannels.map { (connection, $0) } }
         inTicks(channels, { if $0.1.phase != .ended { visit($0.1) } }, finished: finished)
     }
 
-    /// Visits every delivery that clients hold, a slice a tick, and changes those for which `change`
-    /// returns something.
+    /// Visits every delivery that clients hold, a slice per tick, and changes those for which `change` returns
+    /// something.
     func visitUnacked(
         _ change:
             @escaping (Node, QueueEntry, Queue, ChannelReference, _ tag: UInt64) -> QueueEntry?,
@@ -117,7 +117,7 @@ extension Node {
 
 /// The callers in the control plane that wait for an answer, by the number of their request.
 struct ControlAnswers {
-    typealias Callback = (Answer) -> Void
+    typealias Callback = (NodeAnswer) -> Void
 
     private var waiting: [UInt64: Callback] = [:]
     private var last: UInt64 = 0

@@ -6,15 +6,15 @@ extension Node {
     /// The disk failure after which nothing can be stored any more.
     package var storageFailure: StorageError? { store.failure }
 
-    /// Calls `done` once the disk has taken everything that was journaled, or has failed.
+    /// Calls `done` once everything that was journaled has been written, or the disk has failed.
     package func whenWritten(_ done: @escaping () -> Void) { store.whenAllWritten(done) }
 
-    /// The disk has taken a batch, and the events that waited for it have happened.
+    /// Called after a batch has been written and its waiters have been notified.
     func journalBecameDurable() {
         recorder?.becameDurable(store.journal.durable, at: now)
         if isShuttingDown {
             store.flush()
-            // Mirrors may wait for what the disk has now.
+            // Mirrors may wait for the records that have just been written.
             cluster?.sendLast()
             return
         }

@@ -36,7 +36,8 @@ extension Node {
         if !step(self) { later(.control(step)) }
     }
 
-    /// Tells the consumers of a deleted queue that they have ended. If another node serves them, it tells them itself.
+    /// Tells the consumers of a deleted queue that they have ended. Consumers that another node serves are told by that
+    /// node.
     func tellConsumers(of queue: Queue) {
         let relayed = queue.relayed
         var ending = queue.consumers.all[...]
@@ -47,7 +48,7 @@ extension Node {
                 consumer.channel.queueDeleted(under: consumer)
             }
             ending = ending.dropFirst(count)
-            // Using `queue` here keeps it alive: its consumers do not.
+            // Using `queue` here keeps it alive, which its consumers do not.
             return ending.isEmpty || queue.consumers.isEmpty
         }
     }

@@ -5,10 +5,10 @@ extension Node {
         connections.values.reduce(0) { $0 + ($1.phase == .open && !$1.isRelay ? 1 : 0) }  // order-free: a sum
     }
 
-    /// Connections of clients of this node, from the oldest to the youngest.
+    /// The connections of this node's own clients, oldest first.
     var clientConnections: [Connection] { sortedConnections.filter { !$0.isRelay } }
 
-    /// Connections from the oldest to the youngest.
+    /// All connections, including relays, oldest first.
     var sortedConnections: [Connection] { connections.values.sorted { $0.id < $1.id } }
 
     /// The channel that the reference names; nil if it has been closed since.

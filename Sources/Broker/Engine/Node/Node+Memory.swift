@@ -1,7 +1,7 @@
 internal import WarrenAMQP
 internal import WarrenJournal
 
-/// Bounded memory: publishers are read no faster than there is room.
+/// Keeps memory bounded by reading from publishers only as fast as there is room.
 extension Node {
     /// Memory that counts against the limit: message records, queue entries, messages of quorum queues, buffers of
     /// connections, journal records that wait for the disk.
@@ -20,7 +20,7 @@ extension Node {
         }
         if alarms.queueScan.isRunning, alarms.continueScan(topology.queues) {
             measureMemory()
-            endGreediest()
+            closeConnectionHoldingMostMemory()
             serveRelays()
             store.defragmentation.beginIfWorthIt()
             alarms.shareRoom(memoryInUse: memoryInUse)
@@ -40,12 +40,14 @@ extension Node {
         alarms.measure(bytesOutsideQueues: buffers + quorum.residentBytes + configuration.memoryElsewhere())
     }
 
-    /// Closes the connection with the most unfinished messages, held-back frames and open transactions, if these take
-    /// much memory while publishers wait for some. Only their clients can finish them, and a commit may wait behind a
-    /// publish that is not read: otherwise their memory would never be free again.
-    private func endGreediest() {
+    /// During a memory alarm, closes the connection that holds the most memory in unfinished messages, held-back frames
+    /// and open transactions, if these take a large part of the limit.
+    ///
+    /// Only the clients can finish that work, and a commit may be stuck behind a publish that the node does not read.
+    /// Without this, the memory would never be freed.
+    private func closeConnectionHoldingMostMemory() {
         guard alarms.isMemoryShort else { return }
-        // Look again even if nothing happens: this closes one connection at a time.
+        // Only one connection is closed at a time, so check again even if the node stays idle.
         watchMemory()
         var all = 0
         var largestMessage = 0
@@ -55,11 +57,13 @@ extension Node {
             largestMessage = max(largestMessage, unfinished.largestMessage)
         }
         let limit = configuration.memoryLimit
-        // Far above the limit less is too much: bodies that have begun are still read. A single message may be larger
-        // than the limit.
-        guard all - largestMessage > (memoryInUse > limit + limit / 4 ? limit / 4 : limit / 2) else { return }
-        let greediest = clientConnections.max { $0.unfinished.bytes < $1.unfinished.bytes }
-        greediest?.fail(
+        // Bodies that have begun are still read during an alarm, so less is tolerated far above the limit.
+        let isFarAboveLimit = memoryInUse > limit + limit / 4
+        let toleratedBytes = isFarAboveLimit ? limit / 4 : limit / 2
+        // The largest message does not count, because a single message may be larger than the limit.
+        guard all - largestMessage > toleratedBytes else { return }
+        let largestHolder = clientConnections.max { $0.unfinished.bytes < $1.unfinished.bytes }
+        largestHolder?.fail(
             ProtocolException(
                 .resourceError, "memory is short, and this connection has the most unfinished messages and transactions"
             ))
@@ -69,7 +73,7 @@ extension Node {
     @inline(__always)
     var isDiskBehind: Bool { store.isBehind || isMirrorBehind }
 
-    /// Checks the free disk space regularly; while it is too low, also on an idle node.
+    /// Checks the free disk space. During a disk alarm, the check repeats even on an idle node.
     private func checkDisk() {
         guard store.journal.keepsBytes else { return }
         // Publishers must not take the room that the rest of a snapshot needs.
@@ -77,9 +81,9 @@ extension Node {
             diskFree: configuration.storage.freeBytes, sharedBy: configuration.nodesOnDisk,
             needed: configuration.diskFreeLimit + replicas.unwrittenBytes)
         guard alarms.isDiskShort else { return }
-        // Another program may free the space, and no event on this node tells.
+        // Another program may free up space, which causes no event on this node.
         watchMemory()
-        // Usually a write starts this, but publishers wait.
+        // Reclaiming normally follows a write, but publishers are blocked now.
         store.space.reclaim()
     }
 
@@ -87,8 +91,8 @@ extension Node {
         if let deadline = alarms.requestTimer() { timers.insert(Timer(deadline: deadline, target: .memory)) }
     }
 
-    /// Looks after relays that are not read because publishers wait. What a client that is gone still holds goes back
-    /// to its queues. A message or a transaction that has come in part is read on: only its end frees its memory.
+    /// Frees what it can on relays that an alarm has paused. Deliveries held for a disconnected client are requeued. A
+    /// relay with a partly received message or transaction is read again, because only finishing it frees its memory.
     private func serveRelays() {
         guard alarms.isShort else { return }
         for relay in alarms.paused where relay.isClientGone && !relay.wantsReading {

@@ -3,10 +3,11 @@ internal import WarrenJournal
 
 /// A request that waits to be carried out.
 struct PendingRequest {
-    let request: Request
+    let request: NodeRequest
     let origin: Origin
     let virtualHost: VirtualHost
-    /// Set once it has had to wait in `ClassicQueue.catchUp`: for messages up to an arrival, until a deadline.
+    /// Set once the request has had to wait in `ClassicQueue.catchUp`: the last arrival that it waits for, and its
+    /// deadline.
     var wait: (arrival: UInt64, deadline: Instant)?
 }
 
@@ -14,16 +15,16 @@ struct PendingRequest {
 struct Proposal {
     let change: TopologyChange
     let origin: Origin
-    /// The queue's id if the change deletes an expired queue: it is dropped if a client uses the queue before.
+    /// The queue's id, if the change deletes an expired queue. The change is dropped if a client uses the queue first.
     var unused: UInt64?
 }
 
-/// Carries out requests: reads are answered directly, all else becomes a topology change.
+/// Carries out requests. Reads are answered directly, and everything else becomes a topology change.
 extension Node {
     /// Requests that wait to be carried out; for tests.
     var requestCount: Int { work.requestCount }
 
-    func submit(_ request: Request, from origin: Origin, in host: VirtualHost) {
+    func submit(_ request: NodeRequest, from origin: Origin, in host: VirtualHost) {
         if case .declareQueue = request, !isRelayed(origin) { statistics.queueDeclared() }
         submit(PendingRequest(request: request, origin: origin, virtualHost: host))
     }
@@ -62,13 +63,13 @@ extension Node {
     }
 
     /// Proposes a topology change for the control plane.
-    func change(_ change: TopologyChange, completed: @escaping (Answer) -> Void) {
+    func change(_ change: TopologyChange, completed: @escaping (NodeAnswer) -> Void) {
         guard isServing else { return completed(.failed(.notServing(configuration.name))) }
         work.add(Proposal(change: change, origin: .control(expectAnswer(completed))))
     }
 
     /// Queues a topology change; the request is answered when the change has been applied.
-    private func propose(_ change: TopologyChange, from origin: Origin) -> Answer? {
+    private func propose(_ change: TopologyChange, from origin: Origin) -> NodeAnswer? {
         work.add(Proposal(change: change, origin: origin))
         return nil
     }
@@ -104,7 +105,7 @@ extension Node {
 
     /// Answers a request that changed nothing, once the earlier changes that it relies on are durable, and in a cluster
     /// known to all nodes.
-    private func answerDurably(_ origin: Origin, _ answer: Answer) {
+    private func answerDurably(_ origin: Origin, _ answer: NodeAnswer) {
         if let cluster {
             cluster.metadata.tell(origin, answer)
         } else if !store.topology.isDurable {
@@ -114,7 +115,7 @@ extension Node {
         }
     }
 
-    func answer(_ origin: Origin, _ answer: Answer) {
+    func answer(_ origin: Origin, _ answer: NodeAnswer) {
         switch origin {
         case .channel(let reference):
             if let channel = channel(reference), channel.isAwaitingAnswer {
@@ -132,10 +133,10 @@ extension Node {
         }
     }
 
-    /// The answer, or nil when it comes later.
+    /// Returns the answer, or nil if it will come later.
     private func carryOut(
-        _ request: Request, from origin: Origin, in host: VirtualHost
-    ) throws(ProtocolException) -> Answer? {
+        _ request: NodeRequest, from origin: Origin, in host: VirtualHost
+    ) throws(ProtocolException) -> NodeAnswer? {
         switch request {
         case .declareExchange(let name, let type, let flags, let passive):
             return try declareExchange(name, type, flags, passive: passive, from: origin, in: host)
@@ -164,7 +165,7 @@ extension Node {
             guard let queue = queue(id: id) else { return .done }
             let isOwnerless = hasNoOwner(queue)
             guard isOwnerless || queue.isUnusedTooLong else {
-                // The queue is in use again. Its next deletion waits anew.
+                // The queue is in use again. A later deletion starts its wait from the beginning.
                 queue.stored?.deadLettering.deletion = nil
                 return .done
             }
@@ -175,11 +176,12 @@ extension Node {
         }
     }
 
-    /// Whether the queue must go: its last consumer, or the connection that it belongs to, has ended.
+    /// Whether the queue must be deleted because its last consumer, or the connection that owns it, has ended.
     private func hasNoOwner(_ queue: Queue) -> Bool {
         if queue.isAbandoned { return true }
         guard let owner = queue.settings.exclusiveOwner else { return false }
-        return self.connections[owner]?.isFinished ?? true || self.connections[owner]?.phase == .closing
+        guard let connection = connections[owner] else { return true }
+        return connection.isFinished || connection.phase == .closing
     }
 
     /// A queue that exists and that the asking connection may use.
@@ -193,7 +195,7 @@ extension Node {
         return queue
     }
 
-    /// Whether a client of another node asks.
+    /// Whether the request comes from a client of another node.
     private func isRelayed(_ origin: Origin) -> Bool {
         guard case .channel(let reference) = origin else { return false }
         return channel(reference)?.connection.isRelay ?? false
@@ -202,7 +204,7 @@ extension Node {
     private func declareExchange(
         _ name: String, _ type: String, _ flags: ExchangeFlags, passive: Bool, from origin: Origin,
         in host: VirtualHost
-    ) throws(ProtocolException) -> Answer? {
+    ) throws(ProtocolException) -> NodeAnswer? {
         if passive {
             guard host.exchanges[name] != nil else { throw .noExchange(name, host.name) }
             return .done
@@ -228,7 +230,7 @@ extension Node {
 
     private func bind(
         _ exchange: String, _ binding: Binding, from origin: Origin, in host: VirtualHost
-    ) throws(ProtocolException) -> Answer? {
+    ) throws(ProtocolException) -> NodeAnswer? {
         guard let source = host.exchanges[exchange] else { throw .noExchange(exchange, host.name) }
         switch binding.destination {
         case .queue(let name): _ = try usableQueue(name, by: origin, in: host)
@@ -239,13 +241,13 @@ extension Node {
     }
 
     private func declareQueue(
-        _ request: Request, _ name: String, _ settings: QueueDefinition, passive: Bool, from origin: Origin,
+        _ request: NodeRequest, _ name: String, _ settings: QueueDefinition, passive: Bool, from origin: Origin,
         in host: VirtualHost
-    ) throws(ProtocolException) -> Answer? {
+    ) throws(ProtocolException) -> NodeAnswer? {
         if name.hasPrefix(DirectReplyTo.name) { return try declareReplies(request, name, from: origin, in: host) }
         let settings = passive ? settings : withDefaultType(settings, of: name, in: host)
-        // The owner of an exclusive queue may have gone, and this node may not have applied the queue's deletion yet: the
-        // metadata decides whether the name is free.
+        // The owner of an exclusive queue may have gone, and this node may not have applied the queue's deletion yet:
+        // the metadata decides whether the name is free.
         if let known = host.queuesByName[name], !known.isLocal, passive || known.settings.exclusiveOwner == nil {
             if passive { _ = try usableQueue(name, by: origin, in: host) } else { try checkEquivalent(known, settings) }
             // Only the queue's home or leader knows what is in it.
@@ -254,7 +256,7 @@ extension Node {
         // A queue without an owner is deleted when its last dead letters have gone out. The declaration waits for that,
         // and then makes a new queue.
         if let known = host.queuesByName[name], hasNoOwner(known), let classic = known.classic {
-            // Other nodes ask passively for their clients.
+            // Other nodes use passive declarations on behalf of their clients.
             if classic.deadLettering.deletion != nil, isRelayed(origin) { return .moved }
             if !passive, classic.mustWait(toCarryOut: request, from: origin) { return nil }
         }
@@ -262,7 +264,7 @@ extension Node {
         do throws(ProtocolException) {
             try QueueArguments.check(settings, queue: name, virtualHost: host.name)
         } catch {
-            // Such arguments must not make a queue, but an existing one only compares those that it knows.
+            // Invalid arguments must not create a queue. For an existing queue, only the known arguments are compared.
             guard let known = host.queuesByName[name] else { throw error }
             try checkEquivalent(known, settings)
             return try known.carryOut(request, from: origin)
@@ -272,8 +274,8 @@ extension Node {
     }
 
     private func deleteQueue(
-        _ request: Request, _ name: String, ifUnused: Bool, ifEmpty: Bool, from origin: Origin, in host: VirtualHost
-    ) throws(ProtocolException) -> Answer? {
+        _ request: NodeRequest, _ name: String, ifUnused: Bool, ifEmpty: Bool, from origin: Origin, in host: VirtualHost
+    ) throws(ProtocolException) -> NodeAnswer? {
         // Deleting what does not exist succeeds (RabbitMQ, "Specification": queue.delete is idempotent).
         guard host.queuesByName[name] != nil else { return .removed(messages: 0) }
         let queue = try usableQueue(name, by: origin, in: host)
@@ -286,7 +288,7 @@ extension Node {
     }
 
     /// Deletes a queue, whatever is in it.
-    func proposeDeletion(of queue: Queue, from origin: Origin) -> Answer? {
+    func proposeDeletion(of queue: Queue, from origin: Origin) -> NodeAnswer? {
         propose(.deleteQueue(virtualHost: queue.virtualHost.name, name: queue.name, id: queue.id), from: origin)
     }
 

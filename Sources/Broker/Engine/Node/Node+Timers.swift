@@ -4,18 +4,18 @@ extension Node {
     /// Timers that have not fired; for tests.
     var timerCount: Int { timers.count }
 
-    /// Looks at a connection's deadlines in the next tick.
+    /// Checks a connection's deadlines in the next tick.
     func watch(_ connection: Connection) {
         watch(connection, until: now)
     }
 
-    /// Each connection has one deadline: a timer for an earlier one is ignored when it fires.
+    /// Sets the connection's only deadline. Timers that were set for it before are ignored when they fire.
     func watch(_ connection: Connection, until deadline: Instant) {
         connection.deadline = deadline
         timers.insert(Timer(deadline: deadline, target: .connection(connection.id)))
     }
 
-    /// Looks at the queue's head at `deadline`, for example for expired messages.
+    /// Checks the queue's head at `deadline`, for example for expired messages.
     func watch(_ queue: Queue, until deadline: Instant) {
         timers.insert(Timer(deadline: deadline, target: .queue(queue.id)))
     }

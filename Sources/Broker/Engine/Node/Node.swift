@@ -16,7 +16,7 @@ package final class Node {
     @exclusivity(unchecked) package internal(set) var now: Instant
     let startedAt: Instant
 
-    // Every message uses these, so access is not checked. Their methods never call back into the node.
+    // Every message uses these, so exclusive access is not checked. Their methods never call back into the node.
     @exclusivity(unchecked) var topology: Topology
     @exclusivity(unchecked) var alarms: Alarms
     @exclusivity(unchecked) var statistics = NodeStatistics()
@@ -32,7 +32,7 @@ package final class Node {
     /// Channels whose publishes wait for the disk, by the publisher number in `MessageRecord`.
     @exclusivity(unchecked) var publishers = Publishers()
     var isShuttingDown = false
-    /// Called once when the disk fails: the node is of no use afterwards.
+    /// Called once when the disk fails. The node cannot be used afterwards.
     package var onStorageFailure: ((StorageError) -> Void)?
 
     var clientCounts: ClientCounts
@@ -71,7 +71,7 @@ package final class Node {
     /// Called when an event outside a tick needs one.
     package var wake: (() -> Void)?
 
-    /// A node with the virtual host "/" and nothing in it.
+    /// Creates a node with an empty virtual host "/". `now` is the current time on the node's clock.
     package init(_ configuration: NodeConfiguration, now: Instant) {
         self.configuration = configuration
         incarnation = configuration.cluster?.incarnation ?? configuration.incarnation
@@ -97,7 +97,10 @@ package final class Node {
     /// Brings the node's clock up to date before something is done with it between two ticks.
     package func advance(to now: Instant) { self.now = max(self.now, now) }
 
-    /// Takes a new client at `peer` that reached this node at `local`, both "ADDRESS:PORT".
+    /// Accepts a client's connection. `peer` is the client's address and `local` is the address that it connected to,
+    /// both as "ADDRESS:PORT".
+    ///
+    /// The connection is returned already closed if the disk has failed or the node is not serving clients.
     package func accept(peer: String, local: String = "", isFromThisMachine: Bool = true, now: Instant) -> Connection {
         self.now = now
         lastConnection += 1
@@ -115,11 +118,11 @@ package final class Node {
         return connection
     }
 
-    /// Hands bytes to a connection at a given time; see `Connection.receive`.
+    /// Passes bytes from the client to its connection, and returns how many were consumed. See `Connection.receive`.
     package func receive(_ bytes: UnsafeRawBufferPointer, on connection: Connection, now: Instant) -> Int {
         self.now = now
         let used = connection.receive(bytes)
-        connection.octets.received &+= UInt64(used)
+        connection.byteCounts.received &+= UInt64(used)
         return used
     }
 
@@ -171,7 +174,7 @@ package final class Node {
         let count = queue.quorum?.counts.messages ?? queue.stored?.readyCount ?? 0
         queue.stored?.discardReady()
         tellConsumers(of: queue)
-        // Requests that wait for the head are answered: there is no such queue.
+        // Postponed requests now fail, because the queue no longer exists.
         queue.retryPostponed()
         quorum.remove(queue.id)
         if let replica = replicas[QuorumMember.group(of: queue.id)] { replicas.remove(replica) }
@@ -203,7 +206,8 @@ package final class Node {
         // Refused messages may wait for the disk or for other nodes to catch up.
         goOnDeadLettering()
         while let task = work.nextTask() {
-            // A caller, a commit or an acknowledgement waits for these tasks; the others only concern messages in memory.
+            // A caller, a commit or an acknowledgement waits for these tasks; the others only concern messages in
+            // memory.
             if case .control(let step) = task { while !step(self) {} }
             if case .endTransaction(let end) = task { while !end.proceed(in: self) {} }
             if case .giveBack(let deliveries) = task {
@@ -221,7 +225,7 @@ package final class Node {
 
     /// Carries out what has been asked for since the last tick, within this tick's limits.
     package func tick(now: Instant) -> TickOutcome {
-        // A transport has called back during a tick: the next tick serves it.
+        // A transport has called back during a tick. The next tick does the work.
         guard !isTicking else { return TickOutcome(hasMore: true, nextDeadline: nil) }
         self.now = now
         isTicking = true
@@ -241,11 +245,14 @@ package final class Node {
         cluster?.sendRelayed()
         isTicking = false
         noteActivity()
-        return TickOutcome(
-            hasMore: (work.hasRequests && takesRequests) || work.hasOtherWork || hasMoreToEvict || quorum.isBusy
-                || rollForward.isDue
-                || cluster?.mirrors.isBusy == true || alarms.queueScan.isRunning,
-            nextDeadline: earliestDeadline)
+        return TickOutcome(hasMore: hasMoreToEvict || hasPendingWork, nextDeadline: earliestDeadline)
+    }
+
+    /// Whether there is work that another tick could do at once.
+    private var hasPendingWork: Bool {
+        if work.hasRequests, takesRequests { return true }
+        return work.hasOtherWork || quorum.isBusy || rollForward.isDue || cluster?.mirrors.isBusy == true
+            || alarms.queueScan.isRunning
     }
 
     /// Asks for a tick after an event outside of one.
@@ -281,8 +288,8 @@ package final class Node {
     private func flush(_ connection: Connection) {
         connection.isDirty = false
         for channel in connection.confirming {
-            channel.hasConfirmsToSay = false
-            channel.sayConfirms()
+            channel.hasConfirmsToSend = false
+            channel.sendConfirms()
         }
         connection.confirming.removeAll(keepingCapacity: true)
         connection.transport?.update(connection)
@@ -290,7 +297,7 @@ package final class Node {
         connection.resumeStalled()
         for channel in connection.sendingBodies where channel.continueBody() {
             connection.sendingBodies.removeAll { $0 === channel }
-            if channel.confirms.hasNews { channel.noteConfirms() }
+            if channel.confirms.hasUnsent { channel.noteConfirms() }
             channel.bodySent()
         }
         if connection.outbound.count > 0 { noteDirty(connection) }
@@ -307,11 +314,11 @@ package final class Node {
         alarms.noteWork()
     }
 
-    /// Does one slice, and while many tasks wait also others that are short: clients may cause hundreds of them in one
-    /// tick.
+    /// Runs one slice of the next task. While many tasks are waiting it also runs further short ones, because clients
+    /// may create hundreds of them in one tick.
     private func carryOutTasks() {
         var budget = Limits.sliceEntries
-        for _ in 0...work.taskCount / 16 {
+        for _ in 0...work.taskCount / Limits.waitingTasksPerExtraTask {
             guard budget > 0, let task = work.nextTask() else { return }
             budget -= task.sliceSize
             guard carryOut(task) else { return work.add(task: task) }

@@ -14,34 +14,37 @@ package struct NodeConfiguration {
     package var memoryLimit: Int
     /// Memory that other parts of the process use for this node, in bytes; it counts against the limit.
     package var memoryElsewhere: @Sendable () -> Int = { 0 }
-    /// Memory of messages above which those that are on disk leave memory, in bytes; nil for an eighth of the limit.
+    /// When messages take more bytes than this, those that are on disk are evicted from memory. Nil means an eighth of
+    /// the memory limit.
     package var warmBytes: Int?
     /// Free disk space below which publishers are no longer read, in bytes (RabbitMQ, `disk_free_limit`: 50 MB). It
     /// includes room for the journal's next segments, so that messages already accepted can still be written.
     package var diskFreeLimit = 50_000_000 + 2 * Journal.segmentBytes
-    /// How many nodes keep their journals on the same disk. Each of them leaves the others their share of the free space.
+    /// How many nodes keep their journals on the same disk. Each of them leaves the others their share of the free
+    /// space.
     package var nodesOnDisk = 1
-    /// How long a client may hold a delivery unacknowledged before its channel is closed, milliseconds; nil for ever
-    /// (RabbitMQ, "Consumers": delivery acknowledgement timeout).
+    /// How long a client may hold a delivery unacknowledged before its channel is closed, in milliseconds, or nil for
+    /// no timeout (RabbitMQ, "Consumers": delivery acknowledgement timeout).
     package var deliveryAckTimeout: UInt64?
-    /// Most connections at once; nil for no limit (RabbitMQ, `connection_max`).
+    /// The maximum number of open connections, or nil for no limit (RabbitMQ, `connection_max`).
     package var connectionLimit: Int?
     /// Where the journal's bytes go.
     package var storage: any Storage
     /// Nanoseconds from 1970 to the beginning of the node's clock, so that messages expire on time after a restart too.
     package var clockOffset: UInt64 = 0
-    /// How much a segment of the journal holds before the next one is begun, bytes.
+    /// The size in bytes at which the journal starts a new segment.
     package var segmentBytes = Journal.segmentBytes
-    /// A quorum queue writes a snapshot when its log has more bytes than this, and than twice the queue's contents.
+    /// A quorum queue writes a snapshot when its log exceeds both this many bytes and twice the size of the queue's
+    /// contents.
     package var quorumLogBytes = 8 << 20
-    /// Bytes of memory that may lie unused between messages before these are packed together; nil for a sixteenth of the
-    /// memory limit. Packing visits every message, so a small value suits only a node with few of them.
+    /// Bytes of memory that may lie unused between messages before these are packed together; nil for a sixteenth of
+    /// the memory limit. Packing visits every message, so a small value suits only a node with few of them.
     package var maxIdleBytes: Int?
     /// Approximate bytes of one slice of a quorum queue's snapshot. One slice is written per tick; until the last one
     /// the queue applies no commands.
     package var snapshotSliceBytes = 1 << 19
-    /// Most items that one slice of any long task handles, at least 1. The simulators set it so low that short tasks
-    /// take several ticks too.
+    /// The maximum number of items in one slice of any long task, at least 1. The simulators set it so low that even
+    /// short tasks take several ticks.
     var maxSlice = Int.max
     /// Number of this start of a single node, not 0. If the node's quorum queues know a later start, the node takes the
     /// next number after that.
@@ -54,7 +57,8 @@ package struct NodeConfiguration {
     /// between runs.
     package var seed: UInt64
 
-    /// RabbitMQ's default user and acknowledgement timeout, one GiB of memory and no durability, unless set otherwise.
+    /// Creates a configuration. By default it has RabbitMQ's default user and acknowledgement timeout (30 minutes), a
+    /// memory limit of 1 GiB, and no durability. `memoryLimit` is in bytes and `deliveryAckTimeout` in milliseconds.
     package init(
         name: String = "warren1@localhost", users: Users = Users(),
         memoryLimit: Int = 1 << 30, deliveryAckTimeout: UInt64? = 1_800_000, connectionLimit: Int? = nil,

@@ -1,4 +1,4 @@
-/// A node's event loop, as code outside it uses it: the control plane.
+/// The interface through which the control plane runs work on a node's event loop.
 ///
 /// Work crosses over once per request or batch, never per message.
 package protocol NodeLoop: Sendable {
@@ -13,7 +13,7 @@ package protocol NodeLoop: Sendable {
 }
 
 extension NodeLoop {
-    /// Runs `work` by `perform` and waits for the reply.
+    /// Runs `work` through `perform` and waits for the reply.
     package func ask<Value: Sendable>(
         _ work: @escaping @Sendable (Node, _ reply: @escaping @Sendable (Value?) -> Void) -> Void
     ) async -> Value? {

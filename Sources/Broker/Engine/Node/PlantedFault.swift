@@ -19,7 +19,7 @@
         case settleWhenSent
         /// The leader of a mirrored queue confirms messages that its mirrors do not have yet.
         case confirmBeforeMirrors
-        /// The leader of a quorum queue does not write down that dead letters have arrived.
+        /// The leader of a quorum queue does not record that dead letters have arrived.
         case forgetArrivedDeadLetters
         /// A quorum queue requeues deliveries kept for a transaction when the transaction's node is down.
         case forgetPreparations

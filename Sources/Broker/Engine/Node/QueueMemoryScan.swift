@@ -1,4 +1,5 @@
-/// Sums over all queues for the memory check, made in slices: reading 50,000 queues at once takes milliseconds.
+/// Sums over all queues for the memory check, computed in slices because reading 50,000 queues at once takes
+/// milliseconds.
 struct QueueMemoryScan {
     struct Sums {
         /// Memory of the queues' entries.

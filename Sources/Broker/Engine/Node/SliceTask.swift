@@ -13,7 +13,7 @@ enum SliceTask {
     /// Any other work; returns whether it is finished.
     case control((Node) -> Bool)
 
-    /// About how many entries its next slice handles; more if it needs several slices.
+    /// Roughly how many entries the next slice handles. The number is larger than a slice if the task needs several.
     var sliceSize: Int {
         switch self {
         case .release(let removed): removed.count
@@ -49,8 +49,8 @@ final class PendingRelease {
     }
 }
 
-/// Deliveries going back to their queues because their channel ended. Those that the client has settled before are
-/// settled.
+/// Deliveries that are being requeued because their channel ended. Those that the client had already settled are
+/// settled instead.
 final class Returning {
     private var unacked: Unacked
     /// Kept alive here, because the deliveries refer to them without a reference count.

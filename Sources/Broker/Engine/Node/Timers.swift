@@ -40,8 +40,8 @@ struct Timers {
         return heap.popMin()
     }
 
-    /// If there are many timers, drops those that would find nothing to do. A client may set timers for many years ahead
-    /// and then delete the messages and queues that they are for.
+    /// If there are many timers, drops those that would find nothing to do. A client may set timers for many years
+    /// ahead and then delete the messages and queues that they are for.
     @inline(__always)
     mutating func dropIdle(keeping isNeeded: (Timer) -> Bool) {
         guard heap.count > limit else { return }

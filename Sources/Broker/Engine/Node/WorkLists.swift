@@ -16,7 +16,7 @@ struct WorkLists {
     var requestCount: Int { requests.count }
     var taskCount: Int { tasks.count }
     var hasRequests: Bool { !requests.isEmpty || !proposals.isEmpty }
-    /// Whether anything else than requests waits.
+    /// Whether any work other than requests is waiting.
     var hasOtherWork: Bool { !tasks.isEmpty || !scheduled.isEmpty || !dirty.isEmpty || !overLength.isEmpty }
 
     mutating func beginTick() { givenBack = 0 }
@@ -70,7 +70,7 @@ struct WorkLists {
 
     mutating func dropRequests() { requests.removeAll() }
 
-    /// Removes what the control plane has asked for; returns the numbers under which answers are awaited.
+    /// Removes the control plane's requests and proposals, and returns their request numbers.
     mutating func removeControlRequests() -> (requests: [UInt64], proposals: [UInt64]) {
         defer {
             requests.removeAll { $0.origin.control != nil }

@@ -3,14 +3,16 @@ internal import WarrenAMQP
 /// What the properties of a publish ask of the broker: copies for the keys in `CC` and `BCC`, and replies to the
 /// publisher's channel. See `ContentHeaderScan.hasAddresses`.
 struct Addressing {
-    /// More routing keys, each once.
+    /// The additional routing keys from `CC` and `BCC`, without duplicates.
     private(set) var copies: [[UInt8]] = []
     /// The keys of `BCC`, each once. They are stored beside the routing key, for the message's dead letters.
     private(set) var blindCopies: [[UInt8]] = []
     /// The content header for the queues: without `BCC`, and with the address of the channel as `reply_to`.
     let header: [UInt8]
 
-    /// `replyAddress` is nil if the publisher does not consume replies. Throws RabbitMQ's errors.
+    /// Reads a content header. `replyAddress` is nil if the publisher does not consume direct replies.
+    /// - Throws: A `ProtocolException` if the header is malformed, if `CC` or `BCC` is invalid or too long, or if it
+    ///   asks for direct replies without a consumer for them.
     init(_ payload: UnsafeRawBufferPointer, replyAddress: String?) throws(ProtocolException) {
         guard var parts = try? HeaderParts(payload), var headers = try? parts.headers() else {
             throw ProtocolException(.syntaxError, "content header that cannot be read")
@@ -65,6 +67,6 @@ extension [[UInt8]] {
         return filter { seen.insert($0).inserted }
     }
 
-    /// The routing keys as they are stored: each with its length octet.
+    /// The routing keys as they are stored: each with its length byte.
     var shortStrings: [UInt8] { flatMap { [UInt8(truncatingIfNeeded: $0.count)] + $0 } }
 }

@@ -3,9 +3,9 @@ internal import WarrenJournal
 
 /// Publisher confirms: what each one waits for, and sending them.
 extension Channel {
-    /// In confirm mode: numbers a publish, and registers all that its confirm waits for. That is this node's disk, the
-    /// mirrors of the local queues, and `receivers` other nodes and quorum queues. Each calls `settleConfirms` once.
-    /// Returns the number; nil outside confirm mode.
+    /// Assigns a sequence number to a publish and registers what its confirm must wait for: this node's disk, the
+    /// mirrors of the local queues, and `receivers` other nodes and quorum queues. Each of them calls `settleConfirms`
+    /// once. Returns the number, or nil if the channel is not in confirm mode.
     @inline(__always) @discardableResult
     func registerConfirm(of publish: Publish, _ outcome: PublishOutcome, receivers: Int = 0) -> UInt64? {
         guard isConfirming else { return nil }
@@ -17,7 +17,8 @@ extension Channel {
         case .settled: if others == 0 { noteConfirms() }
         case .refused: settleConfirms(number, through: number, isRefused: true)
         case .mustBeDurable:
-            // Only if the disk is all that it waits for: the disk's answer follows, and would count as a second event.
+            // An early confirm is allowed only if the publish waits for nothing but the disk. The disk still answers
+            // later, and that answer would otherwise count as one of the other events.
             if others == 0, let record = publish.message.record { node.allowEarlyConfirm(number, of: self, record) }
             node.store.confirmWhenDurable(self, publish: number)
         }
@@ -44,15 +45,15 @@ extension Channel {
 
     @inline(__always)
     func noteConfirms() {
-        if !hasConfirmsToSay {
-            hasConfirmsToSay = true
+        if !hasConfirmsToSend {
+            hasConfirmsToSend = true
             connection.confirming.append(self)
             node.noteDirty(connection)
         }
     }
 
     /// Sends the confirms of this tick, unless a long body is going out on this channel.
-    func sayConfirms() {
+    func sendConfirms() {
         guard sending == nil, phase == .open, !isMuted else { return }
         let count = confirms.flush(
             ack: { connection.outbound.writeMethodFrame(BasicAck(deliveryTag: $0, multiple: $1), channel: number) },

@@ -4,9 +4,9 @@ internal import WarrenJournal
 
 /// `basic.publish` (AMQP 0-9-1 §1.8.3.7): method, content header, body.
 extension Channel {
-    /// Handles a publish. When its header and its whole body follow in `rest` — nearly always — the message is
-    /// stored straight from there. Otherwise it is assembled from the frames as they come; so is one with more to do
-    /// than routing by its key.
+    /// Handles a publish. Nearly always, its header and its whole body follow in `rest`, and the message is stored
+    /// straight from there. Otherwise it is assembled from the frames as they arrive. A message that is traced or has
+    /// addresses in its properties is always assembled.
     func receivePublish(
         _ frame: ParsedFrame, _ rest: UnsafeRawBufferPointer
     ) throws(ProtocolException) -> Int? {
@@ -34,8 +34,8 @@ extension Channel {
     func receiveRelayPublish(
         _ frame: ParsedFrame, _ rest: UnsafeRawBufferPointer
     ) throws(ProtocolException) -> Int? {
-        // While memory is short, a transaction that has come in part is read to its end: only its commit frees its
-        // memory.
+        // A partly received transaction is read to its end even during a memory alarm, because only its commit frees
+        // its memory.
         let hasBegun = transaction?.publishes.isEmpty == false
         let isFull =
             hasBegun ? node.alarms.isDiskShort : node.alarms.isShort || connection.hasPublishedItsShare(in: node)
@@ -49,10 +49,10 @@ extension Channel {
         return try receiveContent(key, on: route, isMandatory: false, frame, rest, in: node)
     }
 
-    /// Goes on with the content of a publish: at once if it is all there.
+    /// Handles the content of a publish, immediately if all of it has arrived.
     @inline(__always)
     private func receiveContent(
-        _ key: UnsafeRawBufferPointer, on route: Route, isMandatory: Bool, _ frame: ParsedFrame,
+        _ key: UnsafeRawBufferPointer, on route: CachedRoute, isMandatory: Bool, _ frame: ParsedFrame,
         _ rest: UnsafeRawBufferPointer, in node: Node
     ) throws(ProtocolException) -> Int {
         if let (content, body, used) = wholeContent(in: rest, after: frame.byteCount), !content.scan.hasAddresses,
@@ -89,12 +89,12 @@ extension Channel {
     }
 
     @inline(__always)
-    private func route(_ publish: PublishMethod, in node: Node) throws(ProtocolException) -> Route {
+    private func route(_ publish: PublishMethod, in node: Node) throws(ProtocolException) -> CachedRoute {
         if let known = lastRoute, known.answers(publish.key, version: node.topology.version) { return known }
         return try newRoute(publish)
     }
 
-    private func newRoute(_ publish: PublishMethod) throws(ProtocolException) -> Route {
+    private func newRoute(_ publish: PublishMethod) throws(ProtocolException) -> CachedRoute {
         guard
             let route = node.router.route(
                 key: publish.key, exchange: publish.exchange, routingKey: publish.routingKey,
@@ -109,13 +109,13 @@ extension Channel {
                 .accessRefused,
                 "cannot publish to internal exchange '\(route.exchange.name)' in vhost '\(route.virtualHost.name)'")
         }
-        // The channel may publish nothing more, and would keep a long list of queues in memory.
+        // Do not cache a route with many queues. An idle channel would keep the long list in memory.
         if route.queues.count <= Router.maxOwnList { lastRoute = route }
         return route
     }
 
     /// Whether the client must wait, because too much is on its way to one of the queues.
-    private func isBackedUp(_ route: Route) -> Bool {
+    private func isBackedUp(_ route: CachedRoute) -> Bool {
         guard route.dependsOnHeaders else { return route.queues.contains { $0.isBackedUp(for: connection) } }
         return connection.relays.values.contains { $0.mustWait() }  // order-free: whether there is any
     }
@@ -125,7 +125,7 @@ extension Channel {
         let scan: ContentHeaderScan
     }
 
-    /// The content header and body behind a publish, if they are all there and the body is in one frame.
+    /// The content header and body that follow a publish, if both have arrived and the body is in one frame.
     @inline(__always)
     private func wholeContent(
         in rest: UnsafeRawBufferPointer, after offset: Int
@@ -231,8 +231,9 @@ extension Channel {
         accept(publish, in: node)
     }
 
-    /// The route as it is now: the topology may have changed while a body came. Nil if the exchange is gone.
-    private func current(_ route: Route) -> Route? {
+    /// The up-to-date route, because the topology may have changed while the body was arriving. Nil if the exchange has
+    /// been deleted.
+    private func current(_ route: CachedRoute) -> CachedRoute? {
         guard route.version != node.topology.version else { return route }
         guard route.isRelayed else { return node.route(route.key, in: connection.virtualHost) }
         return route.key.withUnsafeBytes { relayRoute($0)?.route }
@@ -240,7 +241,7 @@ extension Channel {
 
     // MARK: Into the queues
 
-    /// Publishes a message that has come as a whole, or adds it to the open transaction.
+    /// Publishes a complete message, or adds it to the open transaction.
     @inline(__always)
     private func accept(_ publish: Publish, in node: Node) {
         if publish.route.isRelayed, transaction == nil, !node.isLocal(publish) { return refuse(publish) }

@@ -26,7 +26,7 @@ struct Confirms {
     /// Publishes not yet confirmed to the client.
     var unconfirmed: Int { Int(lastPublished - sent) }
     /// Whether `flush` has something to send.
-    var hasNews: Bool { settledRun > 0 || !settledBeyond.isEmpty }
+    var hasUnsent: Bool { settledRun > 0 || !settledBeyond.isEmpty }
 
     /// Numbers a publish that waits for `count` events, and returns its number.
     @inline(__always)
@@ -102,6 +102,9 @@ struct Confirms {
 
     /// The waiting publishes, oldest first.
     private struct OutstandingRing {
+        /// The number of removed entries above which the array may be compacted.
+        private static let compactionThreshold = 4096
+
         private var entries: [Outstanding] = []
         private var head = 0
 
@@ -116,7 +119,7 @@ struct Confirms {
             if head == entries.count {
                 entries.removeAll(keepingCapacity: true)
                 head = 0
-            } else if head > 4096, head > entries.count / 2 {
+            } else if head > Self.compactionThreshold, head > entries.count / 2 {
                 entries.removeFirst(head)
                 head = 0
             }

@@ -5,8 +5,8 @@ internal import WarrenJournal
 /// Copies publishes and deliveries to the exchange `amq.rabbitmq.trace` of a virtual host that traces (RabbitMQ,
 /// "Firehose Tracer"). A copy has the message's body, and says in its headers what happened.
 ///
-/// The copies are published in a later task: a delivery is noted in the middle of its queue's work, and a large body may
-/// have to be read back.
+/// The copies are published in a later task: a delivery is noted in the middle of its queue's work, and a large body
+/// may have to be read back.
 final class Firehose {
     static let exchange = "amq.rabbitmq.trace"
 
@@ -99,7 +99,7 @@ final class Firehose {
         var writer = WireWriter()
         ContentHeader(bodySize: UInt64(shape.bodyBytes), properties: BasicProperties(headers: headers))
             .encode(into: &writer)
-        // The properties lie two tables deeper now, which may be more than any reader takes.
+        // The properties are now nested two tables deeper, which may exceed the nesting limit of readers.
         guard writer.count <= Limits.headerBytes,
             (try? ContentHeaderScan(payload: writer.bytes)) != nil
         else { return nil }

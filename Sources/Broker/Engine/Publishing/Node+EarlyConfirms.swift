@@ -1,7 +1,7 @@
 internal import WarrenJournal
 
-/// Confirms before the disk has answered. If clients have acknowledged a message in all its queues, a crash loses
-/// nothing (RabbitMQ, "Publisher Confirms": "when it is delivered and acknowledged").
+/// Confirms that are sent before the message is on disk. If clients have acknowledged a message in all its queues, a
+/// crash loses nothing (RabbitMQ, "Publisher Confirms": "when it is delivered and acknowledged").
 extension Node {
     /// Notes in a message's record which publish waits for the disk.
     @inline(__always)
@@ -36,7 +36,7 @@ struct Publishers {
     mutating func remove(_ number: UInt64) {
         guard self[number] != nil else { return }
         places[Self.place(of: number)].channel = nil
-        // A place whose count has run out is not taken again.
+        // A place whose count would overflow is never reused.
         if number >> 32 < UInt32.max { free.append(Self.place(of: number)) }
     }
 

@@ -6,7 +6,7 @@ extension Node {
     /// Takes a message to its queues, and registers what a client's confirm waits for. The queues take over the
     /// reference to its record.
     @inline(__always) @discardableResult
-    func publish(_ publish: Publish, from publisher: Publisher) -> PublishOutcome {
+    func publish(_ publish: Publish, from publisher: PublishOrigin) -> PublishOutcome {
         count(publish)
         return place(publish, from: publisher)
     }
@@ -20,7 +20,7 @@ extension Node {
 
     /// `publish` without the counters.
     @inline(__always)
-    func place(_ publish: Publish, from publisher: Publisher) -> PublishOutcome {
+    func place(_ publish: Publish, from publisher: PublishOrigin) -> PublishOutcome {
         if let record = publish.message.record, !isPlain(publish.route) {
             deliverReplies(of: publish)
             if !isLocal(publish) {
@@ -35,9 +35,10 @@ extension Node {
         return outcome
     }
 
-    /// Whether a route leads to local queues only. It knows that, unless the topology has changed since.
+    /// Whether a route is known to lead to local queues only. This is not known if the topology has changed since the
+    /// route was computed.
     @inline(__always)
-    private func isPlain(_ route: Route) -> Bool { !route.mayLeaveNode && route.version == topology.version }
+    private func isPlain(_ route: CachedRoute) -> Bool { !route.mayLeaveNode && route.version == topology.version }
 
     /// Whether all queues of a publish are local.
     @inline(__always)
@@ -46,7 +47,7 @@ extension Node {
     // MARK: Other nodes and quorum queues
 
     /// Sends a message straight to its receivers. It is lost if this node fails first, and then has no confirm.
-    private func send(_ record: RecordPosition, of publish: Publish, from publisher: Publisher) -> PublishOutcome {
+    private func send(_ record: RecordPosition, of publish: Publish, from publisher: PublishOrigin) -> PublishOutcome {
         let receivers = publish.queues.receivers
         var local = publish
         local.queues.removeAll { !$0.isLocal }
@@ -74,8 +75,8 @@ extension Node {
         return outcome
     }
 
-    /// Puts a message into the outboxes of its receivers. It reaches them also if this node crashes; see `RollForward`.
-    private func post(_ publish: Publish, from publisher: Publisher) -> PublishOutcome {
+    /// Puts a message into the outboxes of its receivers. It reaches them even if this node crashes; see `RollForward`.
+    private func post(_ publish: Publish, from publisher: PublishOrigin) -> PublishOutcome {
         var targets: [(outbox: TransactionOutbox, ids: [UInt64])] = []
         // The places of the homes in `targets`. Each quorum queue has an outbox of its own.
         var places: [UInt32: Int] = [:]
@@ -116,7 +117,7 @@ extension Node {
     // MARK: Local queues
 
     @inline(__always)
-    private func enqueue(_ publish: Publish, from publisher: Publisher) -> PublishOutcome {
+    private func enqueue(_ publish: Publish, from publisher: PublishOrigin) -> PublishOutcome {
         let message = publish.message
         guard let record = message.record, !publish.queues.isEmpty else {
             unroutable(message, on: publish.route, from: publisher.channel)
@@ -133,19 +134,20 @@ extension Node {
         return put(record, message, into: publish.queues) ? .mustBeDurable : .settled
     }
 
-    private func isRefused(_ publish: Publish, from publisher: Publisher) -> Bool {
+    private func isRefused(_ publish: Publish, from publisher: PublishOrigin) -> Bool {
         guard !publisher.mustArrive(on: publish.route) else { return false }
         if publish.route.kind == .keptDeadLetter {
             return publish.queues.contains { $0.classic?.isFull(forBodyBytes: publish.message.bodyBytes) == true }
         }
-        // Other publishers may be in the middle of a queue's deliveries.
+        // Only a client's publish may make room. Other publishes can happen in the middle of a queue's deliveries.
         if case .client = publisher {
             for queue in publish.queues { queue.classic?.makeRoom(forBodyBytes: publish.message.bodyBytes) }
         }
         return publish.queues.contains { $0.refuses(publish.message) }
     }
 
-    /// Some queues refuse the message, and may dead-letter it. The others take it, before any dead letter of it.
+    /// Enqueues a message that some queues refuse. The other queues take it first, and then the refusing queues may
+    /// dead-letter it.
     private func enqueueWhereRoom(_ record: RecordPosition, of publish: Publish) {
         let taking = publish.queues.filter { !$0.refuses(publish.message) }
         let dying = publish.queues.filter { $0.limits.deadLettersRefused && $0.refuses(publish.message) }
@@ -160,7 +162,8 @@ extension Node {
         store.release(record)
     }
 
-    /// Appends a message to local queues, and journals it if necessary. Returns whether its confirm must wait for the disk.
+    /// Appends a message to local queues, and journals it if necessary. Returns whether its confirm must wait for the
+    /// disk.
     @inline(__always) @discardableResult
     private func put(_ record: RecordPosition, _ message: PublishedMessage, into queues: [Queue]) -> Bool {
         if queues.count > 1 { store.memory.retain(record, by: UInt32(queues.count - 1)) }
@@ -198,9 +201,10 @@ extension Node {
     }
 
     /// Returns a message that no queue takes if it is mandatory, and drops it otherwise. Its confirm follows the return
-    /// (RabbitMQ, "Publisher Confirms": "the broker will confirm once the exchange verifies a message won't route to any
-    /// queue"). A direct reply is such a message too, as in RabbitMQ 3: it is delivered, and returned if it is mandatory.
-    private func unroutable(_ message: PublishedMessage, on route: Route, from channel: Channel?) {
+    /// (RabbitMQ, "Publisher Confirms": "the broker will confirm once the exchange verifies a message won't route to
+    /// any queue"). A direct reply counts as unroutable too, as in RabbitMQ 3: it is delivered, and returned if it is
+    /// mandatory.
+    private func unroutable(_ message: PublishedMessage, on route: CachedRoute, from channel: Channel?) {
         if message.isMandatory, let channel, let record = message.record {
             statistics.messages.returnUnroutable &+= 1
             channel.counters.returnUnroutable &+= 1

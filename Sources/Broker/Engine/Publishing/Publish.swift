@@ -3,11 +3,11 @@ internal import WarrenJournal
 /// A message on its way into the queues that it was routed to. `Node.publish` takes it there.
 struct Publish {
     let message: PublishedMessage
-    let route: Route
+    let route: CachedRoute
     var queues: [Queue]
 
-    /// For a publish that was routed some time ago: leaves out the queues that were deleted since. A new queue of the
-    /// same name takes the place of one, as in RabbitMQ, unless another node has chosen the queues.
+    /// Removes the queues that have been deleted since the publish was routed. A new queue with the same name replaces
+    /// a deleted one, as in RabbitMQ, unless another node has chosen the queues.
     mutating func replaceDeletedQueues() {
         queues = queues.compactMap { queue in
             guard queue.isDeleted else { return queue }
@@ -40,7 +40,7 @@ struct PublishedMessage {
 }
 
 /// Where a publish comes from.
-enum Publisher {
+enum PublishOrigin {
     /// A client, outside a transaction.
     case client(Channel)
     /// The node itself, which waits for a confirm: for the management API, or for a dead letter that its queue keeps.
@@ -61,16 +61,16 @@ enum Publisher {
         }
     }
 
-    /// Whether no queue may refuse the message; a client's commit must not lose a part. Dead letters travel in commits
-    /// too, but could grow a full queue without limit.
+    /// Whether queues must accept the message even when full, because a client's commit is atomic. Dead letters travel
+    /// in commits too, but may be refused, or they could grow a full queue without limit.
     @inline(__always)
-    func mustArrive(on route: Route) -> Bool {
+    func mustArrive(on route: CachedRoute) -> Bool {
         guard case .commit(let end, _) = self else { return false }
         return end.channel != nil && route.kind == .ordinary
     }
 }
 
-/// What the queues on this node have made of a publish.
+/// The result of a publish for the queues on this node.
 enum PublishOutcome: Hashable {
     /// The confirm need not wait for them.
     case settled

@@ -5,7 +5,7 @@ internal import WarrenJournal
 /// or above `Limits.chunkBytes` into chunks that become a message only when the last one is whole.
 struct PublishAssembly {
     /// The route; nil for a message from another node to a consumer here.
-    let route: Route?
+    let route: CachedRoute?
     /// The key for the record; see `MessageRecord`.
     private var key: [UInt8]
     let isMandatory: Bool
@@ -23,7 +23,7 @@ struct PublishAssembly {
     /// The body's id in the journal, if its chunks are written as they come; otherwise 0.
     private var body: UInt64 = 0
 
-    init(route: Route?, key: [UInt8], isMandatory: Bool) {
+    init(route: CachedRoute?, key: [UInt8], isMandatory: Bool) {
         self.route = route
         self.key = key
         self.isMandatory = isMandatory
@@ -40,7 +40,7 @@ struct PublishAssembly {
         isTransactional: Bool = false
     ) throws(ProtocolException) {
         let lifetime = try Expiration.milliseconds(scan.expiration)
-        // The publisher's own node has done that for a relayed message.
+        // For a relayed message, the publisher's own node has already handled the addresses.
         guard scan.hasAddresses, route?.isRelayed == false else {
             try Self.checkHeader(bytes: payload.count)
             return begin(header: payload, scan: scan, lifetime: lifetime, in: node, isTransactional: isTransactional)
@@ -54,8 +54,8 @@ struct PublishAssembly {
         }
     }
 
-    /// Consumers and other nodes refuse a header that exceeds a frame. The management API has no frames, and the address
-    /// for replies makes a header longer.
+    /// Rejects a header that exceeds a frame, which consumers and other nodes would refuse. A header can be that large
+    /// if it comes from the management API, or after a reply address has been inserted.
     private static func checkHeader(bytes: Int) throws(ProtocolException) {
         guard bytes > Limits.headerBytes else { return }
         throw ProtocolException(
@@ -83,14 +83,20 @@ struct PublishAssembly {
         guard isChunked else { return }
         // Each chunk is written to the disk while the next one comes.
         if isPersistent, node.store.journal.keepsBytes, let route,
-            // A transaction also journals messages for queues on other nodes.
-            route.queues(for: payload).contains(where: { $0.isDurable && ($0.isLocal || isTransactional) })
+            route.queues(for: payload).contains(where: { Self.isJournaled(for: $0, isTransactional: isTransactional) })
         {
             body = node.store.bodies.register(fresh)
         }
         // A body without an id gets one when it is journaled.
         MessageRecord.setBodyID(body, of: bytes, shape)
         for index in 0..<shape.chunkCount { MessageRecord.setChunk(index, to: MessageRecord.Chunk(), of: bytes, shape) }
+    }
+
+    /// Whether this node journals a persistent message for `queue`. A transaction also journals messages for queues on
+    /// other nodes.
+    private static func isJournaled(for queue: Queue, isTransactional: Bool) -> Bool {
+        guard queue.isDurable else { return false }
+        return queue.isLocal || isTransactional
     }
 
     private func write(_ record: RecordPosition, in node: Node) {
@@ -150,7 +156,7 @@ struct PublishAssembly {
     }
 
     /// The whole message with its queues.
-    func publish(on route: Route) -> Publish {
+    func publish(on route: CachedRoute) -> Publish {
         let header = header ?? []
         let route = route.including(copies, header: header)
         return Publish(message: message, route: route, queues: header.withUnsafeBytes { route.queues(for: $0) })

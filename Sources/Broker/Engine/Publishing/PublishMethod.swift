@@ -2,7 +2,7 @@ internal import WarrenAMQP
 
 /// The arguments of `basic.publish`, read in place.
 struct PublishMethod {
-    /// Exchange and routing key as they came: two short strings with their length octets. In a stored key the keys of
+    /// Exchange and routing key as they came: two short strings with their length bytes. In a stored key the keys of
     /// `BCC` follow.
     let key: UnsafeRawBufferPointer
     let exchange: UnsafeRawBufferPointer

@@ -52,7 +52,7 @@ final class Queue {
     /// Requests that wait for the first message, for dead letters, or for the next leader.
     private var postponed: [PendingRequest] = []
     /// Deletions that the home has carried out. They are answered once this node applies them too.
-    var deletionsAwaited: [(origin: Origin, answer: Answer)] = []
+    var deletionsAwaited: [(origin: Origin, answer: NodeAnswer)] = []
 
     @exclusivity(unchecked) var counters = MessageCounters()
     var samples = CounterSamples(MessageCounters())
@@ -143,7 +143,7 @@ final class Queue {
     ///
     /// - Throws: The error for the client if the request is refused, for example because the queue is in exclusive use
     ///   or its home node is down.
-    func carryOut(_ request: Request, from origin: Origin) throws(ProtocolException) -> Answer? {
+    func carryOut(_ request: NodeRequest, from origin: Origin) throws(ProtocolException) -> NodeAnswer? {
         switch contents {
         case .classic(let classic): try classic.carryOut(request, from: origin)
         case .relayed(let relayed): try relayed.carryOut(request, from: origin)
@@ -152,7 +152,7 @@ final class Queue {
     }
 
     /// Keeps a request until `retryPostponed` is called.
-    func postpone(_ request: Request, from origin: Origin) {
+    func postpone(_ request: NodeRequest, from origin: Origin) {
         postpone(PendingRequest(request: request, origin: origin, virtualHost: virtualHost))
     }
 

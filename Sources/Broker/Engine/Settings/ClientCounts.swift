@@ -24,7 +24,7 @@ struct ClientCounts {
 
     private var own: [Key: Int] = [:]
     private var ofPeers: [UInt32: [Key: Int]] = [:]
-    /// Counts that may have to be told to the other nodes.
+    /// Counts that may have to be sent to the other nodes.
     private var changed: Set<Key> = []
     /// Whether there are other nodes.
     let isShared: Bool
@@ -51,7 +51,7 @@ struct ClientCounts {
     mutating func peerUp() { changed.formUnion(own.keys) }  // order-free: a set
     mutating func peerDown(_ peer: UInt32) { ofPeers[peer] = nil }
 
-    /// Takes a `ClusterFrame.Kind.clientCount`.
+    /// Handles a frame of kind `ClusterFrame.Kind.clientCount`.
     mutating func receive(_ frame: ClusterFrame, from peer: UInt32) throws(ClusterFrame.Failure) {
         guard let kind = frame.payload.first.flatMap(Kind.init), let count = UInt32(exactly: frame.group) else {
             throw .malformed
@@ -91,7 +91,7 @@ extension Node {
 
 extension ClusterMember {
     /// Tells the other nodes of the changed counts that have a limit.
-    func tellClientCounts(of node: Node) {
+    func sendClientCounts(of node: Node) {
         for (key, count) in node.clientCounts.removeChanged() where node.limit(of: key) != nil {
             for home in upHomes {
                 send([key.kind.rawValue] + key.owner, .clientCount, group: UInt64(count), to: home.node)

@@ -32,10 +32,10 @@ extension Connection {
             "number of channels opened for user '\(user)' has reached the maximum allowed user limit of (\(limit))")
     }
 
-    /// Throws unless the user may publish with this exchange and routing key. `route` is their route if there is one:
-    /// it remembers the last connection that was allowed, until settings or the topology change.
+    /// Throws unless the user may publish with this exchange and routing key. `route` is their route, if there is one.
+    /// It remembers the last connection that was allowed, until settings or the topology change.
     @inline(__always)
-    func checkPublish(_ publish: PublishMethod, on route: Route?) throws(ProtocolException) {
+    func checkPublish(_ publish: PublishMethod, on route: CachedRoute?) throws(ProtocolException) {
         guard route?.allowed != id, !isRelay else { return }
         let rights = rights
         if !rights.publishesAnywhere {
@@ -47,7 +47,7 @@ extension Connection {
     }
 
     /// Throws unless the user may also use the keys of `CC` and `BCC`.
-    func checkPublish(copies: [[UInt8]], on route: Route) throws(ProtocolException) {
+    func checkPublish(copies: [[UInt8]], on route: CachedRoute) throws(ProtocolException) {
         try rights.checkPublish(to: route.exchange.name, copies: copies.map { String(decoding: $0, as: UTF8.self) })
     }
 

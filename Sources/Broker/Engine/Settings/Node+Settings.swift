@@ -2,9 +2,9 @@ internal import WarrenAMQP
 internal import WarrenAuth
 internal import WarrenManagementModel
 
-/// Applies changes of settings, and lists the changes that make the present ones.
+/// Applies changes of settings, and lists the changes that recreate the current ones.
 extension Node {
-    /// The name of the cluster, also of a single node.
+    /// The name of the cluster. A single node has one too.
     var clusterName: String {
         if case .globalParameter(let parameter)? = topology.settings[.globalParameter, GlobalParameter.clusterName],
             let name = parameter.value.stringValue
@@ -14,19 +14,19 @@ extension Node {
         return cluster == nil ? configuration.name : "warren"
     }
 
-    func set(_ setting: Setting) throws(ProtocolException) -> Answer {
+    func set(_ setting: Setting) throws(ProtocolException) -> NodeAnswer {
         let id = setting.id
         if id.kind == .vhost { topology.addVirtualHost(named: id.vhost, permittingGuest: false) }
         // A permission may have been stored just after its user was deleted. A new user of that name must not get it.
-        if id.kind == .user, !topology.settings.has(.user, id.name) { topology.clearBelongings(of: id.name) }
+        if id.kind == .user, !topology.settings.has(.user, id.name) { topology.clearLimitsAndPermissions(of: id.name) }
         try change(id) { $0.set(setting) }
         return .done
     }
 
-    func clear(_ id: Setting.ID) throws(ProtocolException) -> Answer {
+    func clear(_ id: Setting.ID) throws(ProtocolException) -> NodeAnswer {
         try change(id) { $0.clear(id) }
         guard id.kind == .user else { return .done }
-        topology.clearBelongings(of: id.name)
+        topology.clearLimitsAndPermissions(of: id.name)
         guard user(named: id.name) == nil else { return .done }
         // order-free: sorted below
         let own = connections.values.filter { !$0.isRelay && $0.user.utf8.elementsEqual(id.name.utf8) }
@@ -54,8 +54,8 @@ extension Node {
 
     // MARK: Journal and snapshots
 
-    /// The changes that make the settings of a vhost, or of the whole broker. They also say if guest or its permission
-    /// is gone, because a replay begins with both.
+    /// The changes that recreate the settings of a vhost, or of the whole broker. They also record that guest or its
+    /// permission has been deleted, because a replay starts with both.
     func settingChanges(of host: VirtualHost?) -> [IndexedChange] {
         let table = host?.settings ?? topology.settings
         let guest = Setting.ID(host == nil ? .user : .permission, vhost: host?.name ?? "", name: Users.guest)
@@ -64,7 +64,7 @@ extension Node {
     }
 
     /// Clears the settings that a snapshot does not have. Guest and its permissions stay, unless the snapshot clears
-    /// them: snapshots from before there were permissions do not name them.
+    /// them, because snapshots written before permissions were introduced do not list them.
     func clearSettings(missingIn snapshot: MetadataSnapshot) {
         var kept = NameTable<SettingTable>()
         for case (_, .setSetting(let setting)) in snapshot.changes {
@@ -79,8 +79,9 @@ extension Node {
 
     // MARK: Queues
 
-    /// A queue's definition with the default type of its vhost, which holds for durable queues that outlive their
-    /// clients (RabbitMQ, "Virtual Hosts": default queue type). A classic queue from before can be declared as before.
+    /// A queue's definition with its vhost's default type, which applies to durable queues that outlive their clients
+    /// (RabbitMQ, "Virtual Hosts": default queue type). An existing classic queue can still be redeclared without a
+    /// type.
     func withDefaultType(
         _ definition: QueueDefinition, of name: String, in host: VirtualHost
     ) -> QueueDefinition {
@@ -110,7 +111,7 @@ extension ProtocolException {
 }
 
 extension QueueDefinition {
-    /// Whether the default type of a vhost holds for such a queue.
+    /// Whether the default type of a vhost applies to such a queue.
     var takesDefaultType: Bool {
         arguments[QueueArguments.type] == nil && isDurable && !isAutoDelete && exclusiveOwner == nil
     }
@@ -122,7 +123,7 @@ extension QueueDefinition {
 }
 
 extension VirtualHost {
-    /// What describes the vhost.
+    /// The vhost's description, tags and default queue type.
     var metadata: VhostMetadata {
         if case .vhost(let metadata)? = settings[.vhost] { metadata } else { VhostMetadata(name: name) }
     }

@@ -3,20 +3,21 @@ internal import WarrenManagementModel
 
 /// Who may log in: the users that the node was started with, and the stored ones.
 extension Node {
-    /// The user of this name; nil if there is none. A user of the configuration hides a stored one.
+    /// The user of this name; nil if there is none. A configured user takes precedence over a stored one.
     func user(named name: String) -> UserInfo? {
         if let fixed = configuration.users.user(named: name) { return fixed }
         if case .user(let user)? = topology.settings[.user, name] { return user }
         return nil
     }
 
-    /// The user of this name, if it exists and may log in from there. Every mechanism of a login begins here.
+    /// The user of this name, if it exists and may log in from the client's machine. Every login mechanism starts with
+    /// this check.
     func user(named name: String, isFromThisMachine: Bool) -> UserInfo? {
         Users.mayLogIn(name, isFromThisMachine: isFromThisMachine) ? user(named: name) : nil
     }
 
     /// Whether a client may log in with this name and password.
-    func accepts(_ credentials: Credentials, isFromThisMachine: Bool) -> Bool {
+    func accepts(_ credentials: LoginCredentials, isFromThisMachine: Bool) -> Bool {
         let hash = user(named: credentials.user, isFromThisMachine: isFromThisMachine)?.hash
         return PasswordHash.accepts(hash, password: credentials.password)
     }
@@ -34,7 +35,7 @@ extension Users {
         fixed.first { $0.name.exact == name.exact }.map { UserInfo(administrator: $0.name, $0.hash) }
     }
 
-    /// A user's permission by the settings of a vhost. A user of the configuration may do everything, unless a stored
+    /// A user's permission according to a vhost's settings. A configured user may do everything, unless a stored
     /// permission says otherwise.
     func permission(of name: String, in vhost: String, _ settings: SettingTable, isStored: Bool) -> PermissionInfo? {
         let isFixed = fixed.contains { $0.name.exact == name.exact }

@@ -2,8 +2,8 @@ internal import WarrenAMQP
 internal import WarrenManagementModel
 internal import WarrenPattern
 
-/// What one user may do in one vhost, until settings change (RabbitMQ, "Access Control": authorisation). AMQP and the
-/// management API both ask here.
+/// What one user may do in one vhost, until settings change (RabbitMQ, "Access Control": authorisation). Both AMQP and
+/// the management API use these checks.
 final class Rights {
     /// The names that one regular expression of a permission allows.
     struct Rule {
@@ -11,21 +11,23 @@ final class Rights {
         private let pattern: Pattern?
         let allowsAll: Bool
 
-        /// An empty expression stands for `^$`. Expressions are checked when they are set; an invalid one allows nothing.
+        /// An empty expression stands for `^$`. Expressions are checked when they are set; an invalid one allows
+        /// nothing.
         init(_ text: String?) {
             allowsAll = text == ".*"
             pattern = allowsAll ? nil : text.flatMap { try? Pattern($0.isEmpty ? "^$" : $0) }
         }
 
-        /// An argument or a URL can hold a text that is too long for a name. No expression allows such a text.
+        /// Whether the rule allows `name`. An argument or a URL can hold text that is too long to be a name, and no
+        /// expression matches such text.
         func allows(_ name: String, budget: inout Pattern.Budget) throws(Pattern.LimitReached) -> Bool {
             guard let pattern else { return allowsAll }
-            guard name.utf8.count <= 255 else { return false }
+            guard name.utf8.count <= Limits.shortStringBytes else { return false }
             return try pattern.matches(name, budget: &budget)
         }
     }
 
-    /// The `Topology.settingsVersion` that the rights hold for.
+    /// The `Topology.settingsVersion` that the rights are valid for.
     let version: UInt64
     /// Whether no publish needs a check.
     let publishesAnywhere: Bool
@@ -36,7 +38,8 @@ final class Rights {
     private let configure: Rule
     private let write: Rule
     private let read: Rule
-    /// The last exchange that `write` has allowed: a publisher with ever new routing keys needs no match for each.
+    /// The last exchange that `write` allowed, so that a publisher with many different routing keys does not need a
+    /// match for each.
     private var writable: Destination?
     /// The steps of matching that are left for the request or the publish that is being checked.
     private var budget = Pattern.Budget()
@@ -56,11 +59,11 @@ final class Rights {
     }
 
     /// Throws unless the user may make a request. A passive declaration needs no right, as in RabbitMQ 3.10.
-    func check(_ request: Request) throws(ProtocolException) {
+    func check(_ request: NodeRequest) throws(ProtocolException) {
         budget = Pattern.Budget()
         switch request {
         case .declareExchange(_, _, _, passive: true), .declareQueue(_, _, passive: true), .cancel, .reap: break
-        // This only asks whether a client is still there.
+        // This only checks whether a direct reply-to client is still connected.
         case .declareQueue(let name, _, _) where name.hasPrefix(DirectReplyTo.name): break
         case .declareExchange(let name, _, let flags, _):
             try check(
@@ -95,8 +98,9 @@ final class Rights {
         for key in copies { try check(key: key, on: exchange, isPublish: true) }
     }
 
-    /// The argument `target` names an exchange that messages go on to. That needs the rights of a reader and a
-    /// publisher, unless the queue or exchange is there with that target already.
+    /// Checks a declaration. The argument `target` names an exchange that messages are forwarded to. Setting it
+    /// requires read permission on the object and write permission on that exchange, unless the object already exists
+    /// with that target.
     private func check(
         declaring object: Destination, _ arguments: FieldTable, known: FieldTable?, target: String
     ) throws(ProtocolException) {
@@ -139,8 +143,8 @@ final class Rights {
 }
 
 extension TopicPermissionInfo {
-    /// An expression with the names of the user and of the vhost in place of their variables. A name matches only
-    /// itself, also if it has a dot or another character that means something in an expression.
+    /// An expression with the names of the user and of the vhost in place of their variables. The names are escaped, so
+    /// a dot or another special character in them matches only itself.
     func expanded(_ expression: KeyPath<TopicPermissionInfo, String>) -> String {
         func literal(_ name: String) -> String {
             name.unicodeScalars.map { "\\^$.|?*+()[]{}-".unicodeScalars.contains($0) ? "\\\($0)" : "\($0)" }.joined()

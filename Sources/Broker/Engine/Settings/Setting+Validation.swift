@@ -3,7 +3,7 @@ internal import WarrenAuth
 internal import WarrenManagementModel
 internal import WarrenPattern
 
-/// Checks settings before they are stored, with RabbitMQ's words where it has some.
+/// Checks settings before they are stored, using RabbitMQ's error messages where it has them.
 extension Setting {
     /// The settings that an operator policy may have (RabbitMQ 3.10, `rabbit_policies`).
     private static let operatorKeys = [
@@ -11,12 +11,14 @@ extension Setting {
         "delivery-limit",
     ]
 
-    /// The setting as it is stored: a user with a hash in place of the password. Throws `EndpointError.refused` if it
-    /// is invalid, or cannot be read back after a restart.
+    /// The setting as it is stored: a user with a hash in place of the password.
+    /// - Throws: An `EndpointError` if the setting is invalid, or could not be read back after a restart.
     func checked() throws(EndpointError) -> Setting {
         let resource = id.description
         let isNamed = ![.vhost, .tracing, .vhostLimit].contains(id.kind)
-        guard id.isStorable, !(isNamed && id.name.isEmpty), !(id.kind.isOfVhost && id.vhost.isEmpty) else {
+        let lacksName = isNamed && id.name.isEmpty
+        let lacksVhost = id.kind.isOfVhost && id.vhost.isEmpty
+        guard id.isStorable, !lacksName, !lacksVhost else {
             throw .refused(resource, reason: "a name has 1 to 255 bytes")
         }
         var stored = self
@@ -31,15 +33,17 @@ extension Setting {
         case .globalParameter(let parameter):
             guard parameter.name == GlobalParameter.clusterName else { break }
             // It is a part of `connection.start`, which must fit into the smallest frame.
-            guard let name = parameter.value.stringValue, name.utf8.count <= 255 else {
+            guard let name = parameter.value.stringValue, name.utf8.count <= Limits.shortStringBytes else {
                 throw .refused(resource, reason: "the name of the cluster is text of up to 255 bytes")
             }
         case .vhost(let vhost):
             guard let type = vhost.defaultQueueType, !["classic", QuorumSettings.type].contains(type) else { break }
             throw .refused(resource, reason: "the default queue type is 'classic' or 'quorum', not '\(type)'")
         case .tracing: break
-        case .permission(let may): try Self.check([may.configure, may.write, may.read], resource)
-        case .topicPermission(let may): try Self.check([may.expanded(\.write), may.expanded(\.read)], resource)
+        case .permission(let permission):
+            try Self.check([permission.configure, permission.write, permission.read], resource)
+        case .topicPermission(let permission):
+            try Self.check([permission.expanded(\.write), permission.expanded(\.read)], resource)
         case .operatorPolicy(var policy):
             let unknown = policy.definition.sorted { $0.key < $1.key }.filter { !Self.operatorKeys.contains($0.key) }
             if !unknown.isEmpty {
@@ -65,7 +69,7 @@ extension Setting {
         guard user.password == nil || user.passwordHash.isEmpty else {
             throw .refused(resource, reason: "both_password_and_password_hash_are_provided")
         }
-        // An empty password means none: it must not let the user in.
+        // An empty password means that the user has no password, and must not allow a login.
         let fresh = user.password.flatMap { $0.isEmpty ? nil : PasswordHash(password: $0, algorithm: algorithm) }
         guard let hash = fresh ?? PasswordHash(base64: user.passwordHash, algorithm: named) else {
             throw .refused(resource, reason: "password_hash is not base64")
@@ -90,5 +94,5 @@ extension Setting {
 
 extension Setting.ID {
     /// Whether its names fit into a record.
-    var isStorable: Bool { [vhost, name, detail ?? ""].allSatisfy { $0.utf8.count <= 255 } }
+    var isStorable: Bool { [vhost, name, detail ?? ""].allSatisfy { $0.utf8.count <= Limits.shortStringBytes } }
 }

@@ -1,8 +1,15 @@
 internal import WarrenAMQP
 internal import WarrenManagementModel
 
-/// A setting as a part of a `TopologyRecord`, behind the name of its vhost: its kind 1, its name, whether it has a
-/// detail 1, the detail, and, unless it is cleared, its fields as a table. Kinds and fields must keep their meaning.
+/// The encoding of a setting in a `TopologyRecord`, where it follows the name of its vhost.
+///
+///     kind          1 byte
+///     name          short string
+///     has detail    1 byte
+///     detail        short string   empty if there is none
+///     fields        field table    left out if the setting is cleared
+///
+/// Existing journals depend on the kinds and field names, so their meaning must not change.
 enum SettingRecord {
     static func write(_ id: Setting.ID, to writer: inout WireWriter) {
         writer.write(id.kind.rawValue)
@@ -32,9 +39,12 @@ enum SettingRecord {
                 "queue-type": vhost.defaultQueueType.map(JSONValue.string) ?? .null,
             ]
         case .tracing: [:]
-        case .permission(let may):
-            ["configure": .string(may.configure), "write": .string(may.write), "read": .string(may.read)]
-        case .topicPermission(let may): ["write": .string(may.write), "read": .string(may.read)]
+        case .permission(let permission):
+            [
+                "configure": .string(permission.configure), "write": .string(permission.write),
+                "read": .string(permission.read),
+            ]
+        case .topicPermission(let permission): ["write": .string(permission.write), "read": .string(permission.read)]
         case .operatorPolicy(let policy):
             [
                 "pattern": .string(policy.pattern), "apply-to": .string(policy.appliesTo),
@@ -45,7 +55,8 @@ enum SettingRecord {
 
     static func readID(vhost: String, from reader: inout WireReader) throws(WireError) -> Setting.ID {
         guard let kind = Setting.Kind(rawValue: try reader.readUInt8()) else { throw .malformed }
-        let (name, hasDetail) = try (reader.readShortString(), reader.readUInt8() != 0)
+        let name = try reader.readShortString()
+        let hasDetail = try reader.readUInt8() != 0
         let detail = try reader.readShortString()
         return Setting.ID(kind, vhost: vhost, name: name, detail: hasDetail ? detail : nil)
     }

@@ -2,7 +2,7 @@ internal import WarrenManagementModel
 
 /// The settings of one vhost, or those of the whole broker. Names are compared by their bytes.
 struct SettingTable: Sendable {
-    /// By kind, name and detail; a setting without a detail is under the empty one.
+    /// The settings by kind, name and detail. A setting without a detail is stored under the empty string.
     private var kinds: [Setting.Kind: NameTable<NameTable<Setting>>] = [:]
 
     subscript(kind: Setting.Kind, name: String = "", detail detail: String = "") -> Setting? {
@@ -12,7 +12,7 @@ struct SettingTable: Sendable {
     /// Whether it has a setting of this kind and name, with any detail.
     func has(_ kind: Setting.Kind, _ name: String) -> Bool { kinds[kind]?[name] != nil }
 
-    /// The settings of a kind, with one name or with any, by name and detail.
+    /// The settings of a kind, sorted by name and detail. If `name` is given, only those with that name.
     func list(_ kind: Setting.Kind, name: String? = nil) -> [Setting] {
         guard let table = kinds[kind] else { return [] }
         return (name.map { [$0] } ?? table.sortedNames).flatMap { name in

@@ -3,7 +3,7 @@ internal import WarrenJournal
 /// One pass over the oldest segments. Each is read back whole. Records that are still needed are copied to the
 /// journal's end, and the entries of their messages get the new location.
 ///
-/// A message that moves between its queue and a client meanwhile is not found: its segment stays until a later pass.
+/// A message that moves between its queue and a client meanwhile is not found, so its segment stays until a later pass.
 final class CompactionPass {
     private var segments: ArraySlice<SegmentSize>
     private let isWhole: Bool
@@ -18,13 +18,13 @@ final class CompactionPass {
     /// Unacknowledged deliveries whose messages are in this segment.
     private var held: [MessageName: (channel: ChannelReference, tag: UInt64)] = [:]
     private var step = Step.begin
-    /// The pass waits for something else, which calls `goOn` afterwards.
+    /// Whether the pass is waiting for another operation, which calls `resume` when it is done.
     private var isParked = false
     /// The pass waits for room on the disk.
     private var lacksRoom = false
 
     private enum Step {
-        case begin, look, write
+        case begin, collectUnacked, write
     }
 
     /// Who holds the entry that a record names.
@@ -44,22 +44,22 @@ final class CompactionPass {
         isParked = false
         switch step {
         case .begin: begin(in: node)
-        case .look: look(in: node)
+        case .collectUnacked: collectUnacked(in: node)
         case .write: write(in: node)
         }
         return isParked || !node.store.space.isRunning(self)
     }
 
-    private func goOn(in node: Node) {
+    private func resume(in node: Node) {
         node.later(.control { [self] in proceed(in: $0) })
         node.wakeUnlessTicking()
     }
 
-    /// Goes on if the pass waits for room on the disk.
+    /// Resumes the pass if it is waiting for room on the disk.
     func tryAgain(in node: Node) {
         guard lacksRoom else { return }
         lacksRoom = false
-        goOn(in: node)
+        resume(in: node)
     }
 
     private func begin(in node: Node) {
@@ -68,18 +68,19 @@ final class CompactionPass {
             node.store.failure == nil
         else { return end(in: node) }
         guard node.store.space.mayCopy(size.bytes) else {
-            // If the pass ended here, the next one would copy in vain: only a whole pass learns how much is needed.
+            // Wait instead of ending the pass. Only a complete pass learns how much is needed, so the next one would
+            // copy in vain.
             isParked = true
             lacksRoom = true
             return
         }
-        step = .look
+        step = .collectUnacked
         guard attempt == 0 else { return }
         isParked = true
         let contents = SegmentContents(segment: size.segment)
         node.configuration.storage.read(contents, byteCount: size.bytes) { [self] in
             self.contents = contents
-            goOn(in: node)
+            resume(in: node)
         }
     }
 
@@ -95,7 +96,7 @@ final class CompactionPass {
     }
 
     /// Collects the unacknowledged deliveries of the segment: they cannot be looked up by the names of their messages.
-    private func look(in node: Node) {
+    private func collectUnacked(in node: Node) {
         isParked = true
         nextRecord = 0
         held = [:]
@@ -105,15 +106,15 @@ final class CompactionPass {
             { [self] node, entry, queue, channel, tag in
                 guard entry.isJournaled(in: segment) else { return nil }
                 if queue.isDeleted || entry.isRelayed || queue.isStale(entry) {
-                    // A delivery of a deleted queue does not survive a restart, nor does one from an earlier term of this
-                    // node as leader: only the current leader has that message. Neither is counted any more.
+                    // A delivery of a deleted queue does not survive a restart, nor does one from an earlier term of
+                    // this node as leader: only the current leader has that message. Neither is counted any more.
                     node.store.unkeep(entry)
                     return entry.uncounted
                 }
                 held[MessageName(queue: queue.id, sequence: entry.sequence)] = (channel, tag)
                 return nil
             },
-            finished: { [self] in goOn(in: $0) })
+            finished: { [self] in resume(in: $0) })
     }
 
     private func write(in node: Node) {
@@ -121,7 +122,7 @@ final class CompactionPass {
         guard !node.store.isBusy else {
             // Let the disk catch up first.
             isParked = true
-            node.store.whenBacklogShrinks { [self] in goOn(in: $0) }
+            node.store.whenBacklogShrinks { [self] in resume(in: $0) }
             return
         }
         let start = node.store.journal.appended
@@ -188,7 +189,7 @@ final class CompactionPass {
             if known == old {
                 MessageRecord.setLocation(new, of: bytes)
             } else if known != new {
-                // The copy for other queues has another location: one location is not enough for all of them.
+                // The message was copied to another location for other queues, and the record cannot store both.
                 MessageRecord.setLocation(.none, of: bytes)
             }
         }
@@ -208,8 +209,8 @@ final class CompactionPass {
         return .queue(stored)
     }
 
-    /// Whether a message still has the body that a record names. A mirror that begins anew gets its messages again, and
-    /// large ones with new bodies: then the record before is of no use.
+    /// Whether a message still has the body that a record refers to. A mirror that starts over receives its messages
+    /// again, and large ones get new bodies, which makes their earlier records obsolete.
     private func hasBody(of publish: PublishRecord, _ name: MessageName, _ holder: Holder, in node: Node) -> Bool {
         guard publish.shape.isChunked else { return true }
         let entry =

@@ -1,7 +1,7 @@
 internal import WarrenJournal
 
-/// Relocates messages to regain memory. Memory is freed in whole segments, so a single remaining message keeps a MiB: a
-/// queue with a few hundred dead letters could fill the memory. When too much is wasted like that, the remaining
+/// Relocates messages to regain memory. Memory is freed in whole segments, so a single remaining message can pin a MiB,
+/// and a queue with a few hundred dead letters could fill the memory. When too much is wasted like that, the remaining
 /// messages are copied into common segments.
 final class Defragmentation {
     /// Unowned: the store outlives its parts.
@@ -83,8 +83,8 @@ final class Defragmentation {
     func unshared(_ entry: QueueEntry) -> QueueEntry? {
         guard store.memory.references(to: entry.record) > 1 else { return entry }
         let old = store.memory.bytes(of: entry.record)
-        // While the publisher waits for the disk, an early confirm counts all references to a shared record: it must
-        // stay one.
+        // While the publisher waits for the disk, an early confirm counts all references to a shared record, so the
+        // record must not be split.
         guard MessageRecord.publish(of: old).publisher == 0 || MessageRecord.location(of: old) < store.journal.readable
         else {
             return nil
@@ -100,14 +100,14 @@ final class Defragmentation {
     }
 }
 
-/// How far a pass has come in a queue: the last sequences that it has looked at.
+/// The progress of a pass through a queue: the last sequences that it has visited.
 struct DefragmentationPlace {
     var sorted: UInt64 = 0
     var ready: UInt64 = 0
 }
 
 extension ClassicQueue {
-    /// Relocates the messages behind a place, as far as the budget goes; returns whether all have been visited.
+    /// Relocates the messages after `place`, as far as the budget allows; returns whether all have been visited.
     func relocate(from place: inout DefragmentationPlace, budget: inout Int) -> Bool {
         var seen: [UInt64] = []
         sorted.visit(after: place.sorted) { entry in

@@ -7,7 +7,7 @@ struct DurabilityWaiter {
         /// Publishes of a channel are confirmed.
         case confirms(ConfirmRun)
         /// A change of the topology is answered.
-        case answer(Origin, Answer)
+        case answer(Origin, NodeAnswer)
         /// A transaction is committed.
         case commit(TransactionEnd)
         /// An outbox may hand over its transactions up to this number.
@@ -25,7 +25,7 @@ struct DurabilityWaiter {
 }
 
 extension DurabilityWaiter.Event {
-    /// The disk has everything that the event waited for.
+    /// Carries out the event, now that the records it waited for are durable.
     func happen(in node: Node) {
         switch self {
         case .confirms(let run): run.channel.settleConfirms(run.first, through: run.last)
@@ -38,13 +38,13 @@ extension DurabilityWaiter.Event {
         }
     }
 
-    /// The disk has failed: publishers get a `basic.nack`, and the control plane gets the error. All others learn it
-    /// from their closed connections.
+    /// Fails the event after a disk failure. Publishers get a `basic.nack`, and the control plane gets the error. All
+    /// others find out when their connections close.
     func fail(_ error: StorageError, in node: Node) {
         switch self {
         case .confirms(let run):
             run.channel.settleConfirms(run.first, through: run.last, isRefused: true)
-            run.channel.sayConfirms()
+            run.channel.sendConfirms()
         case .answer(.control(let number), _):
             node.answerControl(number, .failed(ProtocolException(.internalError, error.description)))
         case .answer, .commit, .posted, .raft, .mirrored, .deadLetter: break

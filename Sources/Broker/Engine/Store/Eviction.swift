@@ -56,7 +56,8 @@ final class Eviction {
             store.bodies.evictChunks(of: entry.record)
             return entry
         }
-        // The message was copied for other queues, but not for this one: only the old location names it.
+        // The message was copied for other queues but not for this one, so only its old location is valid for this
+        // entry.
         guard entry.isJournaled(in: location.segment) else { return entry }
         store.release(entry.record)
         return entry.evicted(at: location)
@@ -74,6 +75,6 @@ extension MessageStore {
 }
 
 extension NodeConfiguration {
-    /// Bytes of messages in memory above which messages that are on disk leave it.
+    /// The bytes of messages in memory above which those that are on disk are evicted.
     var warmBytesInForce: Int { warmBytes ?? memoryLimit / Limits.warmPart }
 }

@@ -3,13 +3,14 @@ internal import WarrenJournal
 /// Bounds the journal's size. It removes the oldest segments once nothing in them is needed.
 ///
 /// If a few old messages keep many segments, a `CompactionPass` copies their records to the journal's end. A settlement
-/// names a message, not a location, so it ends the copies too.
+/// refers to a message, not to a location, so it applies to the copies too.
 final class JournalSpace {
     /// Unowned: the store outlives its parts.
     private unowned(unsafe) let store: MessageStore
     /// Segments to remove once the journal is durable up to a position.
     private var removal: (last: UInt64, at: JournalPosition)?
-    /// The last segment at a start that found damage; nil once all segments up to it are removed.
+    /// If recovery found damage, the journal's last segment at that time. Nil once all segments up to it have been
+    /// removed.
     private(set) var damagedThrough: UInt64?
     private var pass: CompactionPass?
     /// No pass begins before the journal has grown to this size.
@@ -23,7 +24,8 @@ final class JournalSpace {
 
     // MARK: Removing
 
-    /// A start has found damage. All segments up to this one are copied and removed, so that the next start finds none.
+    /// Notes that recovery found damage. All segments up to this one are copied and removed, so that the next start
+    /// finds none.
     func foundDamage(through segment: UInt64?) { damagedThrough = segment }
 
     /// Frees what it can after a start, once all messages are back in their queues.
@@ -31,8 +33,8 @@ final class JournalSpace {
         if damagedThrough == nil { reclaim() } else { compact(always: true) }
     }
 
-    /// Removes the oldest segments in which nothing is needed. First everything journaled so far must be durable:
-    /// otherwise a crash could lose the ends of their messages.
+    /// Removes the oldest segments in which nothing is needed. Everything journaled so far must be durable first.
+    /// Otherwise a crash could lose the records that settled their messages.
     func reclaim() {
         guard store.journal.keepsBytes else { return }
         if let (last, position) = removal {
@@ -45,8 +47,8 @@ final class JournalSpace {
         guard let last = lastEmptySegment else { return compact() }
         // Until this node has joined its Raft groups, any segment may hold records of theirs.
         guard !node.storedGroups.isHeld else { return }
-        // Keep the newest whole copy of the topology, each Raft group's last snapshot, and all behind them. A cluster's
-        // topology is a Raft group.
+        // Keep the newest whole copy of the topology, each Raft group's last snapshot, and everything after them. A
+        // cluster's topology is a Raft group.
         let topologyFloor = node.cluster == nil ? store.topology.floor : .max
         let floor = min(topologyFloor, node.replicas.floor ?? .max)
         let below = store.journal.segmentSizes.last { $0.segment <= last && $0.segment < floor }
@@ -55,7 +57,8 @@ final class JournalSpace {
             removal = (below.segment, store.journal.appended)
             return
         }
-        // Segments go oldest first, so these block all later ones: weigh the rewrite against the whole journal.
+        // Segments are removed oldest first, so these block all later ones. Compare the cost of a rewrite with the size
+        // of the whole journal.
         let size = damagedThrough == nil ? store.journal.byteCount : .max
         #if PLANTED_FAULTS
             if node.plantedFault == .unreadableFirstIndex, last >= topologyFloor {
@@ -78,8 +81,8 @@ final class JournalSpace {
 
     // MARK: Compacting
 
-    /// About how many bytes of the journal messages need. `keptBytes` is inexact: it lacks their headers, and counts a
-    /// body for each of its queues. So this goes by what the last whole pass had to copy.
+    /// An estimate of the journal bytes that messages need. `keptBytes` is inexact, because it leaves out headers and
+    /// counts a body once for each of its queues. So the estimate is based on what the last complete pass had to copy.
     private var neededBytes: Int {
         let (copied, kept) = lastPass
         guard store.keptBytes < kept else { return copied + store.keptBytes - kept }
@@ -93,7 +96,7 @@ final class JournalSpace {
         guard node.alarms.isDiskShort else {
             return max(segmentBytes * Limits.minJournalSegments, needed * Limits.journalFactor)
         }
-        // Publishers wait for room on the disk: a little garbage is reason enough.
+        // Publishers are blocked by the disk alarm, so even a little garbage is worth compacting.
         let others = store.topology.byteCount + node.replicas.all.reduce(0) { $0 + $1.neededBytes }
         return needed + others + max(segmentBytes * 2, needed / Limits.shortDiskPart)
     }
@@ -106,7 +109,8 @@ final class JournalSpace {
         else { return }
         let size = store.journal.byteCount
         let isWorthIt = damagedThrough != nil || size > allowance
-        guard always || (isWorthIt && size > nextPassBytes) else { return }
+        let isDue = isWorthIt && size > nextPassBytes
+        guard always || isDue else { return }
         // New records go to later segments, and what the disk has not written yet cannot be read.
         let end = min(store.journal.segment, store.journal.readable.segment)
         let old = store.journal.segmentSizes.filter { $0.segment < end }
@@ -117,7 +121,7 @@ final class JournalSpace {
         node.wakeUnlessTicking()
     }
 
-    /// Whether the disk has room for copies of so many bytes. The old records are removed only afterwards.
+    /// Whether the disk has room for copies of this many bytes. The old records are removed only afterwards.
     func mayCopy(_ byteCount: Int) -> Bool { byteCount < roomForCopies }
 
     /// Bytes on the disk that copies may take; negative if the disk is nearly full. It visits every Raft group.

@@ -1,8 +1,9 @@
 internal import WarrenBasics
 internal import WarrenJournal
 
-/// Bodies over `Limits.chunkBytes`, which lie in chunks. Each chunk is a record of its own in the journal, written as
-/// soon as it has come, and read back when it is sent. A chunk counts once a message names its body.
+/// Bodies over `Limits.chunkBytes`, which are stored in chunks. Each chunk is a record of its own in the journal,
+/// written as soon as it has come, and read back when it is sent. A chunk takes effect only when a message's record
+/// refers to its body.
 final class LargeBodies {
     /// Unowned: the store outlives its parts.
     private unowned(unsafe) let store: MessageStore
@@ -23,17 +24,18 @@ final class LargeBodies {
         set { records[id] = newValue }
     }
 
-    /// A start has found this id in the journal: new ids must be higher.
+    /// Notes an id that recovery found in the journal, so that new ids are higher.
     func reserve(_ id: UInt64) { lastID = max(lastID, id) }
 
-    /// Gives the body of a message an id. It is unique: it follows the size of the journal, which only grows.
+    /// Gives the body of a message an id. The id is unique because it follows the size of the journal, which only
+    /// grows.
     func register(_ record: RecordPosition) -> UInt64 {
         lastID = max(lastID + 1, store.journal.appended.rawValue)
         records[lastID] = record
         return lastID
     }
 
-    /// Writes a chunk down; returns where. It counts as needed until `forgetChunk`.
+    /// Journals a chunk and returns its location. It counts as needed until `forgetChunk`.
     func journalChunk(_ memory: RecordPosition, _ index: Int, byteCount: Int, of body: UInt64) -> JournalLocation {
         journalChunk(
             UnsafeRawBufferPointer(start: store.memory.bytes(of: memory), count: byteCount), index, of: body)
@@ -91,7 +93,8 @@ final class LargeBodies {
 
     // MARK: Cold chunks
 
-    /// The memory of a chunk; nil if it must be read back. Then this starts reading, and calls `ready` at the end.
+    /// The memory of a chunk, or nil if it must be read back. In that case this starts the read, and calls `ready` when
+    /// it is done.
     func chunkMemory(
         _ index: Int, of record: RecordPosition, _ shape: MessageRecord.Shape, ready: @escaping (Node) -> Void
     ) -> RecordPosition? {
@@ -107,7 +110,8 @@ final class LargeBodies {
         store.memory.retain(record, by: 2)
         defer { store.release(record) }
         let count = MessageRecord.chunkBytes(index, of: shape.bodyBytes)
-        store.fetch([JournalFetch.Piece(at: chunk.location, expectedBytes: 16 + count)]) { [self] fetch, node in
+        store.fetch([JournalFetch.Piece(at: chunk.location, expectedBytes: ChunkRecord.headerBytes + count)]) {
+            [self] fetch, node in
             receive(fetch, index, of: record, shape)
             store.release(record)
             for ready in waiters.removeValue(forKey: chunk.location) ?? [] { ready(node) }
@@ -115,13 +119,13 @@ final class LargeBodies {
         return MessageRecord.chunk(index, of: store.memory.bytes(of: record), shape).memory
     }
 
-    /// Whether all chunks of a body are in memory. If not, starts reading the first missing one, and calls `ready` at the
-    /// end; without `ready` it only looks.
+    /// Whether all chunks of a body are in memory. If not, starts reading the first missing one, and calls `ready` when
+    /// it is done. If `ready` is nil, nothing is read.
     func hasChunks(of record: RecordPosition, ready: ((Node) -> Void)?) -> Bool {
         let bytes = UnsafeRawPointer(store.memory.bytes(of: record))
         let shape = MessageRecord.shape(of: bytes)
         let missing = (0..<shape.chunkCount).first { MessageRecord.chunk($0, of: bytes, shape).memory == nil }
-        // If the storage answers at once, `ready` has gone on already.
+        // If the storage answers at once, `ready` has already continued the caller's work.
         if let missing, let ready { _ = chunkMemory(missing, of: record, shape, ready: ready) }
         return missing == nil
     }

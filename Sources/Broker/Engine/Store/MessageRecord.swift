@@ -2,24 +2,24 @@ internal import WarrenJournal
 
 /// The layout of a message's record.
 ///
-///     0   location         8 octets   where the journal holds it, 0 for nowhere        | known in memory only
-///     8   publish          8 octets   the number of the publish that waits for the disk | and not written down
-///     16  publisher        8 octets   the channel that made it, 0 for none              |
-///     24  body size        8 octets
-///     32  header size      4 octets   the content header's payload as it came (AMQP 0-9-1 §4.2.6.1)
-///     36  key size         2 octets   exchange and routing key as `basic.publish` carried them, then each key of `BCC`:
+///     0   location         8 bytes   where the journal holds it, 0 for nowhere        | known in memory only
+///     8   publish          8 bytes   the number of the publish that waits for the disk | and not journaled
+///     16  publisher        8 bytes   the channel that made it, 0 for none              |
+///     24  body size        8 bytes
+///     32  header size      4 bytes   the content header's payload as it came (AMQP 0-9-1 §4.2.6.1)
+///     36  key size         2 bytes   exchange and routing key as `basic.publish` carried them, then each key of `BCC`:
 ///                                     all are short strings
-///     38  flags            2 octets
+///     38  flags            2 bytes
 ///     40  key, header, then the body; or, above `Limits.chunkBytes`, the body's id and a table of its chunks
 ///
-/// The parts are stored as they are sent, so that a delivery is three copies. The journal stores everything behind the
-/// first 24 octets as it is, so that journaling is one copy.
+/// The parts are stored as they are sent, so that a delivery is three copies. The journal stores everything after the
+/// first 24 bytes as it is, so that journaling is one copy.
 enum MessageRecord {
     /// Bytes of the fields that exist only in memory.
     static let memoryBytes = 24
     /// Bytes of the other fixed fields.
     static let fixedBytes = 16
-    /// Bit in the flags: the body lies in chunks.
+    /// Bit in the flags: the body is stored in chunks.
     static let chunked: UInt16 = 1
 
     /// The fields that exist only in memory.
@@ -29,7 +29,7 @@ enum MessageRecord {
         var publisher: UInt64 = 0
     }
 
-    /// The other fixed fields. The journal stores them as they lie in memory.
+    /// The other fixed fields. The journal stores them in their memory layout.
     struct FixedFields: BitwiseCopyable {
         let bodyBytes: UInt64
         let headerBytes: UInt32
@@ -72,7 +72,7 @@ enum MessageRecord {
         }
     }
 
-    /// The same for a header that `writeHeader` writes.
+    /// Like the other `begin`, but `writeHeader` writes the header.
     @inline(__always)
     static func begin(
         _ record: UnsafeMutableRawPointer, key: UnsafeRawBufferPointer, headerBytes: Int, bodyBytes: Int,

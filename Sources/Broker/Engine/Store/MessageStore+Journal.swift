@@ -30,7 +30,7 @@ extension MessageStore {
         keep(durable, bodyBytes: shape.isChunked ? 0 : shape.bodyBytes, in: journal.segment)
     }
 
-    /// Journals a message that a mirror has got from its leader; returns the flags for its entry.
+    /// Journals a message that a mirror has received from its leader; returns the flags for its entry.
     func journal(mirrored record: RecordPosition, as name: MessageName, wallExpiry: UInt64) -> UInt32 {
         let shape = shape(of: record)
         guard journal.keepsBytes else {
@@ -46,22 +46,22 @@ extension MessageStore {
     /// Journals a message that does not survive a restart, so that it can leave memory. Returns its new entry; nil if
     /// this must be tried again later.
     func spill(_ entry: QueueEntry, of queue: Queue) -> QueueEntry? {
-        // What is written only to free memory must not fill the disk.
+        // Spilling only frees memory, and must not fill the disk.
         guard !node.alarms.isDiskShort else { return nil }
         let shape = shape(of: entry.record)
         if shape.isChunked {
             guard bodies.journalChunks(of: entry.record, shape, pendingBytes: Limits.rewritingPendingBytes) else {
                 return nil
             }
-            // Only the chunks leave memory. The record stays, because it has their locations; its own tells when they
-            // may leave.
+            // Only the chunks are evicted. The record stays in memory because it holds their locations. Its own
+            // location shows when they are on disk and may be evicted.
             MessageRecord.setLocation(journal.location, of: memory.bytes(of: entry.record))
             var spilled = entry
             spilled.flags |= QueueEntry.chunked
             return spilled
         }
-        // A record has one location, so a message in several queues is written for each of them. A message in many queues
-        // stays in memory: its copies would take far more of the disk than they free.
+        // A record has one location, so a message in several queues is written for each of them. A message in many
+        // queues stays in memory: its copies would take far more of the disk than they free.
         guard memory.references(to: entry.record) <= Limits.spilledCopies else { return entry }
         guard let own = defragmentation.unshared(entry) else { return nil }
         let name = MessageName(queue: queue.id, sequence: entry.sequence)
@@ -111,7 +111,7 @@ extension MessageStore {
         guard journal.keepsBytes, queue.isDurable else { return }
         let ranges = classic.readyRanges
         guard !ranges.isEmpty else { return }
-        var writer = append(.settleRange, byteCount: ranges.count * 24)
+        var writer = append(.settleRange, byteCount: ranges.count * RecordKind.rangeBytes)
         for range in ranges {
             writer.write(queue.id)
             writer.write(range.lowerBound)
@@ -119,12 +119,13 @@ extension MessageStore {
         }
     }
 
-    /// Journals that the earlier records of a queue's messages do not count any more.
+    /// Journals that the earlier records of a queue's messages are obsolete.
     func journalNewBeginning(of queue: Queue) {
         append(.begunAnew, number: queue.id)
     }
 
-    /// Adds a record of `kind`. In a commit of several slices it is of `kindInCommit`, and begins with the commit's number.
+    /// Adds a record of `kind`. In a commit of several slices it is of `kindInCommit`, and begins with the commit's
+    /// number.
     @inline(__always)
     private func append(
         _ kind: RecordKind, or kindInCommit: RecordKind, ofCommit commit: UInt64?, byteCount: Int

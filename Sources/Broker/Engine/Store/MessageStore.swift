@@ -35,7 +35,7 @@ final class MessageStore {
     // What the journal must keep.
     /// How many unsettled messages and chunks each segment of the journal holds.
     @exclusivity(unchecked) private(set) var segmentUse = SegmentUse()
-    /// Their bytes, about.
+    /// The approximate bytes of those messages and chunks.
     @exclusivity(unchecked) private(set) var keptBytes = 0
 
     // What goes into the next batch.
@@ -54,15 +54,15 @@ final class MessageStore {
     // What waits for the disk.
     /// In the order of their positions.
     @exclusivity(unchecked) private var waiters = Deque<DurabilityWaiter>()
-    /// The last waiter, if more publishes may join it. Those that are on their way to the disk must not wait for later
-    /// ones.
+    /// The last waiter, if more publishes may still join it. It is closed once its records are being written, so that
+    /// they do not wait for later publishes.
     @exclusivity(unchecked) private var openRun: ConfirmRun?
     private var awaitingBacklog: [(Node) -> Void] = []
     private var onAllWritten: (() -> Void)?
     /// Records that nothing waits for are written after a moment, so that more of them share one write.
     private var isFlushTimerSet = false
     private var isFlushDue = false
-    /// The position behind the record of `journalStart`.
+    /// The position after the record of `journalStart`.
     @exclusivity(unchecked) private var startEnd = JournalPosition.zero
 
     init(_ configuration: NodeConfiguration) {
@@ -72,7 +72,7 @@ final class MessageStore {
     /// Called once, by the node's initialiser.
     func attach(to node: Node) { self.node = node }
 
-    /// Continues the journal that a start has read.
+    /// Continues the journal after recovery has read it.
     func resume(after recovered: RecoveredJournal) {
         let configuration = node.configuration
         journal = Journal(storage: configuration.storage, after: recovered, segmentLimit: configuration.segmentBytes)
@@ -134,7 +134,7 @@ final class MessageStore {
 
     // MARK: What the journal must keep
 
-    /// Counts messages or chunks in a segment, each of so many bytes. The segment stays until they are gone.
+    /// Counts messages or chunks in a segment, each with `bodyBytes` bytes. The segment stays until they are gone.
     @inline(__always)
     func keep(_ count: Int = 1, bodyBytes: Int, in segment: UInt64) {
         segmentUse.add(count, to: segment)
@@ -178,7 +178,7 @@ final class MessageStore {
         if currentCommit == nil { ended.append(name) } else { endedInCommit.append(name) }
     }
 
-    /// Removes a message whose end need not be journaled, or is already. Its publisher waits for the disk.
+    /// Removes a message whose removal need not be journaled, or already has been. Its publisher gets no early confirm.
     @inline(__always)
     func forget(_ entry: QueueEntry) {
         if entry.isJournaled { unkeep(entry) }
@@ -199,7 +199,7 @@ final class MessageStore {
 
     /// Journals how far each queue has delivered. The next start marks only these messages as redelivered.
     func journalStop() {
-        // Until a member has restored its messages, its queues know nothing of them.
+        // Until a member has restored its messages, they are not in its queues.
         guard journal.keepsBytes, node.cluster?.recovered.isEmpty ?? true else { return }
         // A mirror may take over and deliver more.
         let queues = node.topology.queues.slots.compactMap { $0?.classic }.filter {
@@ -213,7 +213,7 @@ final class MessageStore {
         }
     }
 
-    /// Cancels the record of the last stop, which the next delivery makes untrue.
+    /// Cancels the record of the last stop, which the next delivery would make incorrect.
     func journalStart() {
         _ = append(.stopped, byteCount: 0)
         startEnd = journal.appended
@@ -225,8 +225,8 @@ final class MessageStore {
 
     // MARK: Commits
 
-    /// Begins a commit of several slices and returns its number. A start ignores its records unless `closeCommit` has
-    /// followed. A commit of one slice needs no number: the disk has all of its batch or nothing.
+    /// Begins a commit of several slices and returns its number. Recovery ignores its records unless `closeCommit` has
+    /// followed. A commit of one slice needs no number, because a batch is written atomically.
     func openCommit() -> UInt64 {
         lastCommit = max(lastCommit + 1, journal.appended.rawValue)
         openCommits += 1
@@ -260,7 +260,7 @@ final class MessageStore {
         waiters.append(DurabilityWaiter(position: journal.appended, event: event))
     }
 
-    /// The same for the confirm of a publish. Publishes of a channel that follow each other share one waiter.
+    /// Like `whenDurable`, for the confirm of a publish. Consecutive publishes of a channel share one waiter.
     func confirmWhenDurable(_ channel: Channel, publish number: UInt64) {
         if let run = openRun, run.channel === channel, run.last + 1 == number {
             run.last = number
@@ -282,13 +282,13 @@ final class MessageStore {
         for resume in waiting { resume(node) }
     }
 
-    /// Calls `done` once the disk has taken everything that was journaled, or has failed.
+    /// Calls `done` once everything that was journaled has been written, or the disk has failed.
     func whenAllWritten(_ done: @escaping () -> Void) {
         onAllWritten = done
-        tellAllWritten()
+        notifyIfAllWritten()
     }
 
-    private func tellAllWritten() {
+    private func notifyIfAllWritten() {
         // A node that has shut down ticks no more, but a read that ends late may still add records.
         if node.isShuttingDown { flush() }
         guard !journal.isBusy, let done = onAllWritten else { return }
@@ -327,14 +327,14 @@ final class MessageStore {
         journal.completed(batch, error)
         if let error {
             fail(error)
-            return tellAllWritten()
+            return notifyIfAllWritten()
         }
         while let waiter = waiters.first, waiter.position <= journal.durable {
             waiters.removeFirst()
             waiter.event.happen(in: node)
         }
         node.journalBecameDurable()
-        if node.isShuttingDown { tellAllWritten() }
+        if node.isShuttingDown { notifyIfAllWritten() }
     }
 
     /// Reads records back from the disk and calls `completed` on the loop.
@@ -363,7 +363,7 @@ final class MessageStore {
         node.storageFailed(error)
     }
 
-    /// The journal holds another record than it should.
+    /// Fails the store because the journal does not hold the expected record at `location`.
     func fail(misplaced location: JournalLocation) {
         fail(
             StorageError(

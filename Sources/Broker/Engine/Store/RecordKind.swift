@@ -1,7 +1,7 @@
 internal import WarrenBasics
 internal import WarrenJournal
 
-/// The kinds of records in a node's journal. Sizes are in octets; numbers are little-endian.
+/// The kinds of records in a node's journal. Sizes are in bytes; numbers are little-endian.
 ///
 ///     publish, transient    a `PublishRecord`
 ///     settle                for each message: `MessageName` 16
@@ -29,7 +29,7 @@ enum RecordKind: UInt8 {
     case committed = 6
     /// A change of the topology.
     case topology = 7
-    /// A part of a large body. The part counts once a publish names the body.
+    /// A part of a large body. It takes effect only when a publish refers to the body.
     case chunk = 8
     /// Ignored. Earlier versions noted here how far a queue had delivered, but only after the deliveries.
     case delivered = 9
@@ -39,14 +39,17 @@ enum RecordKind: UInt8 {
     case raftWrite = 11
     /// A piece of a snapshot of a Raft group.
     case raftSnapshot = 12
-    /// Earlier records of the queue's messages do not count any more. The same names may follow again.
+    /// Earlier records of the queue's messages are obsolete. The same names may follow again.
     case begunAnew = 13
-    /// An orderly stop: messages behind the arrival have never been delivered. Only the last such record counts, and a
-    /// start cancels it with an empty one.
+    /// Written at a clean shutdown. For each queue, messages after the given arrival have never been delivered. Only
+    /// the last such record counts, and the next start cancels it with an empty one.
     case stopped = 14
+
+    /// The size of one range in a `settleRange` record.
+    static let rangeBytes = 24
 }
 
-/// One message of one queue, as records name it.
+/// Identifies one message of one queue in the journal's records.
 struct MessageName: Hashable {
     static let byteCount = 16
     /// Bit in a written sequence with which earlier versions marked a message that had been delivered.
@@ -66,8 +69,7 @@ extension MessageName {
     /// Nil if the bytes are malformed.
     init?(from reader: inout ByteReader) {
         guard let queue = reader.uint64(), let sequence = reader.uint64(),
-            // No id or sequence gets this high. Adding to one that is damaged could overflow.
-            queue >> 62 == 0, (sequence & ~Self.deliveredBit) >> 62 == 0
+            queue.isPlausibleID, (sequence & ~Self.deliveredBit).isPlausibleID
         else { return nil }
         self.init(queue: queue, sequence: sequence)
     }
@@ -75,11 +77,11 @@ extension MessageName {
 
 /// A message's record in the journal, read in place.
 ///
-///     0   expiry           8 octets   nanoseconds since 1970, all ones for never
-///     8   queues           4 octets   with the bit `ownExpiries`, the expiry above does not count
-///     12  message size     4 octets
-///     16  for each queue:  16 octets  a `MessageName`; the highest bit of its sequence does not count
-///                          8 octets   only with `ownExpiries`: the message's expiry in this queue
+///     0   expiry           8 bytes   nanoseconds since 1970, all ones for never
+///     8   queues           4 bytes   with the bit `ownExpiries`, the expiry above does not count
+///     12  message size     4 bytes
+///     16  for each queue:  16 bytes  a `MessageName`; the highest bit of its sequence does not count
+///                          8 bytes   only with `ownExpiries`: the message's expiry in this queue
 ///         message                     see `MessageRecord`; of a body in chunks only the id
 struct PublishRecord {
     static let headerBytes = 16
@@ -88,7 +90,7 @@ struct PublishRecord {
 
     private let wallExpiry: UInt64
     let nameCount: Int
-    /// Bytes of each name, with the expiry behind it if there is one.
+    /// Bytes of each name, with the expiry after it if there is one.
     private let nameBytes: Int
     let shape: MessageRecord.Shape
     /// The message as in `MessageRecord`, without the fields that exist only in memory.
@@ -124,7 +126,7 @@ struct PublishRecord {
         writer.write(UInt32(truncatingIfNeeded: messageBytes))
     }
 
-    /// Reads a record of a message, also one of a transaction.
+    /// Reads a message's record, including one that is part of a transaction. Nil for any other record.
     init?(_ record: JournalRecord) {
         switch RecordKind(rawValue: record.kind) {
         case .publish?, .transient?: self.init(record.payload)
@@ -154,8 +156,8 @@ struct PublishRecord {
 
 /// A part of a large body in the journal, read in place.
 ///
-///     0   body             8 octets   its id
-///     8   index            8 octets   of the part
+///     0   body             8 bytes   its id
+///     8   index            8 bytes   of the part
 ///     16  bytes
 struct ChunkRecord {
     static let headerBytes = 16
@@ -172,6 +174,13 @@ struct ChunkRecord {
         self.index = index
         bytes = reader.rest
     }
+}
+
+extension UInt64 {
+    /// Whether an id, index or sequence that was read from the journal is below 2^62. Real ones never get that high,
+    /// and adding to a damaged one could overflow.
+    @inline(__always)
+    var isPlausibleID: Bool { self >> 62 == 0 }
 }
 
 extension UnsafeRawBufferPointer {

@@ -1,7 +1,7 @@
 /// The messages of one queue while a journal is read: those that were found and have not ended.
 ///
-/// Records mostly come in the order of the arrivals, and messages mostly end in that order. So entries lie in a ring,
-/// and the next message to end is looked for behind the last one first.
+/// Records mostly come in arrival order, and messages mostly end in that order too. So the entries are kept in a ring,
+/// and the search for the next message to end starts right after the previous one.
 final class RecoveredMessages {
     /// Bit in the flags of an entry that has ended.
     private static let ended: UInt32 = 128
@@ -15,10 +15,12 @@ final class RecoveredMessages {
     private var endedBefore: Set<UInt64> = []
     /// Ranges that were purged: a record that comes later with such a sequence is ignored.
     private var endedRanges: [ClosedRange<UInt64>] = []
-    /// The highest arrival in a purged range. A later purge may end lower ones: of messages that were requeued.
+    /// The highest arrival in a purged range. A later purge may cover lower arrivals, which belong to requeued
+    /// messages.
     private var endedUpTo: UInt64 = 0
     private(set) var lastArrival: UInt64 = 0
-    /// The messages up to this arrival may have been delivered: all, unless the node was stopped in order.
+    /// The messages up to this arrival may have been delivered. Unless the node was shut down cleanly, that is all of
+    /// them.
     var deliveredUpTo = UInt64.max
 
     /// Whether a record is the first one of its message, and the message has not ended.

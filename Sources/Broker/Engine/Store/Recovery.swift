@@ -5,7 +5,7 @@ internal import WarrenRaft
 
 extension Node {
     /// Restores the node from its journal: `read` passes on every record in order and returns where the journal ends.
-    /// To be called once, before the first connection.
+    /// Call it once, before the first connection.
     /// - Throws: The errors of `read`. Also if a quorum queue's log is incomplete, or if a declaration cannot be read;
     ///   with `salvages` the node goes on without the declaration and its messages.
     package func recover(
@@ -28,16 +28,17 @@ private final class Recovery {
     private let store: MessageStore
     /// By the ids of their queues.
     private var messages: [UInt64: RecoveredMessages] = [:]
-    /// Records of such commits, by the transaction's number, until the `committed` record comes.
+    /// Records of commits that took several slices, by the transaction's number, until the `committed` record comes.
     private var uncommitted: [UInt64: [Uncommitted]] = [:]
     /// Chunks that no message has named yet, by the body's id and the chunk's index.
     private var chunks: [UInt64: [UInt64: (location: JournalLocation, byteCount: Int)]] = [:]
-    /// All messages with a body in chunks. They keep their chunks until the whole journal has been read, even if they have
-    /// ended: a compaction may have written a message again for one of its queues, after it had ended in all others.
+    /// All messages with a body in chunks. They keep their chunks until the whole journal has been read, even if they
+    /// have ended: a compaction may have written a message again for one of its queues, after it had ended in all
+    /// others.
     private var chunked: [RecordPosition] = []
     /// Stored records of Raft groups.
     private var groups = StoredGroups()
-    /// The last record of an orderly stop: queues, and how far they have delivered.
+    /// The last record of a clean shutdown: queues, and how far they have delivered.
     private var stop: [MessageName] = []
     /// Changes of the topology that cannot be read.
     private var unreadableChanges = 0
@@ -160,8 +161,8 @@ private final class Recovery {
         return true
     }
 
-    /// Puts a message with a body in chunks into memory, without the chunks. Their records lie before the message's, or
-    /// behind it after a compaction. Nil if the message names no body.
+    /// Puts a message with a body in chunks into memory, without the chunks. The chunks' records come before the
+    /// message's record, or after it if they were compacted. Nil if the message names no body.
     private func allocate(
         chunked publish: PublishRecord, at location: JournalLocation
     ) -> RecordPosition? {
@@ -186,7 +187,7 @@ private final class Recovery {
         store.bodies[id] = record
         store.memory.retain(record)
         chunked.append(record)
-        // The message was dead-lettered: the old one, which had the body before, ends in the same batch.
+        // The message was dead-lettered. The original, which had the body before, ends in the same batch.
         if let known { store.bodies.moveChunks(from: known, to: record) }
         for (index, chunk) in (chunks.removeValue(forKey: id) ?? [:]).sorted(by: { $0.key < $1.key }) {
             _ = set(chunk.location, byteCount: chunk.byteCount, ofChunk: index, of: record)
@@ -202,11 +203,11 @@ private final class Recovery {
             .elementsEqual(publish.message)
     }
 
-    /// Notes where a chunk lies. A later copy, made by a compaction, replaces an earlier one.
+    /// Notes a chunk's location. A later copy, made by a compaction, replaces an earlier one.
     private func applyChunk(
         _ payload: UnsafeRawBufferPointer, _ location: JournalLocation
     ) -> Bool {
-        guard let chunk = ChunkRecord(payload), chunk.body >> 62 == 0 else { return false }
+        guard let chunk = ChunkRecord(payload), chunk.body.isPlausibleID else { return false }
         store.bodies.reserve(chunk.body)
         guard let record = store.bodies[chunk.body] else {
             chunks[chunk.body, default: [:]][chunk.index] = (location, chunk.bytes.count)
@@ -254,11 +255,11 @@ private final class Recovery {
     }
 
     private func applyRanges(_ payload: UnsafeRawBufferPointer) -> Bool {
-        guard payload.count % 24 == 0 else { return false }
+        guard payload.count % RecordKind.rangeBytes == 0 else { return false }
         var reader = ByteReader(payload)
         while reader.remaining > 0 {
             guard let queue = reader.uint64(), let first = reader.uint64(), let last = reader.uint64(), first <= last,
-                last >> 62 == 0, queue >> 62 == 0
+                last.isPlausibleID, queue.isPlausibleID
             else { return false }
             // Ends only messages that are known: the range's record was written after theirs.
             for entry in messages(of: queue).end(first...last) { store.forget(entry) }
@@ -267,13 +268,13 @@ private final class Recovery {
     }
 
     private func applyBeginning(_ payload: UnsafeRawBufferPointer) -> Bool {
-        guard let queue = payload.firstNumber, queue >> 62 == 0 else { return false }
+        guard let queue = payload.firstNumber, queue.isPlausibleID else { return false }
         messages.removeValue(forKey: queue)?.removeRemaining { store.forget($0) }
         return true
     }
 
     private func applyTopology(_ payload: UnsafeRawBufferPointer) -> Bool {
-        guard let (index, change) = try? TopologyRecord.decode(payload), index >> 62 == 0 else {
+        guard let (index, change) = try? TopologyRecord.decode(payload), index.isPlausibleID else {
             unreadableChanges += 1
             return false
         }
@@ -304,7 +305,7 @@ private final class Recovery {
         node.statistics.forgetRecovery()
     }
 
-    /// A member of a cluster restores its messages when its metadata has caught up with the others'. Until then they
+    /// A member of a cluster restores its messages when its metadata has caught up with the cluster. Until then they
     /// wait and are not in the summary.
     private func restart(_ cluster: ClusterMember) {
         cluster.recovered = messages

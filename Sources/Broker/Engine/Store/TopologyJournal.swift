@@ -5,7 +5,7 @@ internal import WarrenJournal
 ///
 /// Each change is a record. Before a segment with such records is removed, the whole topology is written again.
 final class TopologyJournal {
-    /// The topology while it is written again.
+    /// A rewrite of the whole topology that is in progress.
     private struct Rewrite {
         /// The segment in which it begins.
         let floor: UInt64
@@ -18,10 +18,10 @@ final class TopologyJournal {
     private unowned(unsafe) let store: MessageStore
     /// The oldest segment that the topology needs.
     private(set) var floor: UInt64 = 0
-    /// Bytes that writing it again took the last time.
+    /// The size of the last rewrite, in bytes.
     private(set) var byteCount = 0
     private var rewrite: Rewrite?
-    /// The journal's position behind the last record.
+    /// The journal's position after the last record.
     private var written = JournalPosition.zero
 
     init(_ store: MessageStore) { self.store = store }
@@ -30,7 +30,7 @@ final class TopologyJournal {
     var isDurable: Bool { written <= store.journal.durable }
     var isRewriting: Bool { rewrite != nil }
 
-    /// A start has read the journal, whose first segment is this one.
+    /// Called after recovery, with the journal's first segment.
     func recovered(from segment: UInt64) { floor = segment }
 
     func journal(_ change: TopologyChange, index: UInt64) {
@@ -39,16 +39,16 @@ final class TopologyJournal {
         write(change, index: index)
     }
 
-    /// Journals which durable exchanges were deleted, also those that lost their last binding: a replay might not
-    /// delete them. Returns whether there were any.
+    /// Journals the deletion of durable exchanges, including auto-delete exchanges that lost their last binding, which
+    /// a replay might not delete. Returns whether there were any.
     func journalCascade() -> Bool {
         var hasAny = false
         // order-free: a change concerns one of them
-        for host in store.node.topology.virtualHosts.values where !host.gone.isEmpty {
-            let gone = host.gone
-            host.gone = []
+        for host in store.node.topology.virtualHosts.values where !host.deletedExchanges.isEmpty {
+            let deleted = host.deletedExchanges
+            host.deletedExchanges = []
             guard store.journal.keepsBytes else { continue }
-            for name in gone where host.exchanges[name] == nil {
+            for name in deleted where host.exchanges[name] == nil {
                 let change = TopologyChange.deleteExchange(virtualHost: host.name, name: name, ifUnused: false)
                 journal(change, index: store.node.topology.index)
                 hasAny = true

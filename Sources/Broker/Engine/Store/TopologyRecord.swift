@@ -3,9 +3,9 @@ internal import WarrenManagementModel
 
 /// A change of the topology as a record of the journal.
 ///
-///     0   index            8 octets   in the metadata
-///     8   kind             1 octet
-///     9   the parts, as in AMQP (§4.2.5): names as short strings, arguments as field tables, flags as octets
+///     0   index            8 bytes   in the metadata
+///     8   kind             1 byte
+///     9   the parts, as in AMQP (§4.2.5): names as short strings, arguments as field tables, flags as bytes
 enum TopologyRecord {
     private enum Change: UInt8 {
         case declareVirtualHost = 1, deleteVirtualHost, declareExchange, deleteExchange, declareQueue, deleteQueue, bind
@@ -82,7 +82,7 @@ enum TopologyRecord {
         return try decode(from: &reader)
     }
 
-    /// The same for bytes that others may follow.
+    /// Decodes a change and its index from `reader`, which may have more bytes after it.
     static func decode(
         from reader: inout WireReader
     ) throws(WireError) -> (index: UInt64, change: TopologyChange) {
@@ -95,9 +95,11 @@ enum TopologyRecord {
         case .declareExchange:
             let name = try reader.readShortString()
             guard let kind = ExchangeKind(rawValue: try reader.readShortString()) else { throw .malformed }
-            let flags = try (reader.readUInt8(), reader.readUInt8(), reader.readUInt8())
+            let isDurable = try reader.readUInt8() != 0
+            let isAutoDelete = try reader.readUInt8() != 0
+            let isInternal = try reader.readUInt8() != 0
             let settings = ExchangeDefinition(
-                kind: kind, isDurable: flags.0 != 0, isAutoDelete: flags.1 != 0, isInternal: flags.2 != 0,
+                kind: kind, isDurable: isDurable, isAutoDelete: isAutoDelete, isInternal: isInternal,
                 arguments: try reader.readTable())
             return (index, .declareExchange(virtualHost: host, name: name, settings: settings))
         case .deleteExchange:

@@ -16,10 +16,10 @@ struct NameTable<Value> {
 
     var isEmpty: Bool { byName.isEmpty }
     var count: Int { byName.count }
-    /// In no certain order.
+    /// The values in an unspecified order.
     var values: some Collection<Value> { byName.values }  // order-free: callers sort
     var sortedNames: [String] { byName.keys.sorted().map(\.wrappedValue) }
-    /// In the order of their names.
+    /// The values, sorted by name.
     var sortedValues: [Value] { byName.sorted { $0.key < $1.key }.map(\.value) }
 
     func mapValues<Other>(_ transform: (Value) -> Other) -> NameTable<Other> {

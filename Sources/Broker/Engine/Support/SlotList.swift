@@ -15,7 +15,7 @@ struct SlotList<Element: AnyObject> {
     var isEmpty: Bool { count == 0 }
     /// The objects, oldest first.
     var all: [Element] { slots.compactMap { $0 } }
-    /// The oldest.
+    /// The oldest object.
     var first: Element? { slots.first { $0 != nil } ?? nil }
 
     mutating func append(_ element: Element) {
@@ -24,7 +24,7 @@ struct SlotList<Element: AnyObject> {
         count += 1
     }
 
-    /// Removes an object; one that is not there changes nothing.
+    /// Removes an object. Does nothing if it is not in the list.
     mutating func remove(_ element: Element) {
         let place = element[keyPath: position]
         guard slots.indices.contains(place), slots[place] === element else { return }

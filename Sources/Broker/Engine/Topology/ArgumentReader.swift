@@ -39,7 +39,7 @@ struct ArgumentReader {
         return String(decoding: text, as: UTF8.self)
     }
 
-    /// Throws for the first of these arguments that is there: this type of queue does not have it.
+    /// Throws if any of the named arguments is present, because this queue type does not support them.
     func refuse(_ names: [String], isQuorum: Bool) throws(ProtocolException) {
         guard let name = names.first(where: { arguments[$0] != nil }) else { return }
         let type = isQuorum ? "rabbit_quorum_queue" : "rabbit_classic_queue"

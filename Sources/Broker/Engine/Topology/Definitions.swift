@@ -8,8 +8,8 @@ struct QueueDefinition: Hashable, Sendable {
     var isAutoDelete: Bool
     /// The only connection that may use the queue; the queue is deleted with it.
     var exclusiveOwner: ConnectionID?
-    /// In a cluster, the home node of the contents, set by the node that proposes the declaration. Declaring the queue
-    /// again compares it only if the queue is exclusive.
+    /// In a cluster, the node that holds the queue's messages, set by the node that proposes the declaration. Declaring
+    /// the queue again compares it only if the queue is exclusive.
     var home: QueueHome?
     /// The nodes of a quorum queue's first members, ascending, set by the node that proposes it. Not compared.
     var members: [UInt32] = []
@@ -26,7 +26,6 @@ struct QueueDefinition: Hashable, Sendable {
     /// Whether only one consumer at a time gets deliveries (RabbitMQ, "Consumers": single active consumer).
     var hasSingleActiveConsumer: Bool { arguments[QueueArguments.singleActiveConsumer] == .boolean(true) }
 
-    /// A plain queue unless told otherwise.
     init(
         isDurable: Bool = false, isAutoDelete: Bool = false, exclusiveOwner: ConnectionID? = nil,
         arguments: FieldTable = FieldTable()
@@ -40,7 +39,6 @@ struct QueueDefinition: Hashable, Sendable {
 
 /// The settings of a declared exchange.
 struct ExchangeDefinition: Hashable, Sendable {
-    /// How it routes.
     var kind: ExchangeKind
     /// Survives a restart of the broker.
     var isDurable: Bool
@@ -51,7 +49,6 @@ struct ExchangeDefinition: Hashable, Sendable {
     /// Optional arguments, as declared.
     var arguments: FieldTable
 
-    /// A plain exchange of the given kind unless told otherwise.
     init(
         kind: ExchangeKind, isDurable: Bool = false, isAutoDelete: Bool = false, isInternal: Bool = false,
         arguments: FieldTable = FieldTable()
@@ -64,7 +61,7 @@ struct ExchangeDefinition: Hashable, Sendable {
     }
 }
 
-/// Names one connection to a node for as long as the node runs. Never used twice.
+/// Identifies a connection. A node never reuses an id while it runs.
 package struct ConnectionID: Hashable, Comparable, Sendable {
     /// Counts from 1 in the order in which connections were accepted.
     package let rawValue: UInt64

@@ -30,7 +30,7 @@ extension Node {
         }
     }
 
-    /// The changes that make the durable topology, in an order in which they can be applied.
+    /// The changes that recreate the durable topology, in an order in which they can be applied.
     var durableTopology: [IndexedChange] {
         var changes = settingChanges(of: nil)
         if topology.virtualHosts["/"] == nil { changes.append((topology.index, .deleteVirtualHost(name: "/"))) }

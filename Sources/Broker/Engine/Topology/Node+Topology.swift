@@ -3,7 +3,7 @@ internal import WarrenAMQP
 /// Applying topology changes: the only code that alters exchanges, queues and bindings.
 extension Node {
     /// Applies a change. A queue that it declares gets the index as its id.
-    func apply(_ change: TopologyChange, index: UInt64) -> Answer {
+    func apply(_ change: TopologyChange, index: UInt64) -> NodeAnswer {
         topology.move(to: index)
         do throws(ProtocolException) {
             switch change {
@@ -54,7 +54,7 @@ extension Node {
     }
 
     /// Removes the name and closes its connections at once. The queues are deleted in slices.
-    private func deleteVirtualHost(_ host: VirtualHost) throws(ProtocolException) -> Answer {
+    private func deleteVirtualHost(_ host: VirtualHost) throws(ProtocolException) -> NodeAnswer {
         topology.remove(host)
         statistics.virtualHostDeleted(routed: host.routed)
         for connection in sortedConnections where connection.virtualHost === host && connection.phase == .open {
@@ -77,7 +77,7 @@ extension Node {
 
     private func declareExchange(
         in host: VirtualHost, _ name: String, _ settings: ExchangeDefinition
-    ) throws(ProtocolException) -> Answer {
+    ) throws(ProtocolException) -> NodeAnswer {
         if let known = host.exchanges[name] {
             try checkEquivalent(known, settings, host)
             return .done
@@ -115,7 +115,7 @@ extension Node {
         for argument in names {
             let new = received[argument]
             let old = current[argument]
-            let texts: (String, String)
+            let texts: (received: String, current: String)
             switch (new, old) {
             case (nil, nil): continue
             case (let new?, let old?):
@@ -123,7 +123,7 @@ extension Node {
                 texts = ("'\(new.plainText)'", "'\(old.plainText)'")
             default: texts = (describe(new), describe(old))
             }
-            throw .inequivalent(argument, kind, name, host.name, received: texts.0, current: texts.1)
+            throw .inequivalent(argument, kind, name, host.name, received: texts.received, current: texts.current)
         }
     }
 
@@ -133,7 +133,7 @@ extension Node {
 
     private func deleteExchange(
         in host: VirtualHost, _ name: String, ifUnused: Bool
-    ) throws(ProtocolException) -> Answer {
+    ) throws(ProtocolException) -> NodeAnswer {
         // Deleting what does not exist succeeds (RabbitMQ, "Specification": exchange.delete is idempotent).
         guard let exchange = host.exchanges[name] else { return .done }
         if ifUnused, exchange.bindingCount > 0 {
@@ -146,7 +146,7 @@ extension Node {
 
     private func declareQueue(
         in host: VirtualHost, _ name: String, _ settings: QueueDefinition
-    ) throws(ProtocolException) -> Answer {
+    ) throws(ProtocolException) -> NodeAnswer {
         if let known = host.queuesByName[name] {
             try checkEquivalent(known, settings)
             known.classic?.touch()
@@ -167,10 +167,9 @@ extension Node {
         func differs(_ argument: String, _ received: String, _ current: String) -> ProtocolException {
             .inequivalent(argument, "queue", queue.name, host.name, received: received, current: current)
         }
-        if current.exclusiveOwner != settings.exclusiveOwner
-            || (current.exclusiveOwner != nil && current.home != settings.home)
-        {
-            // Connection ids are unique only within a node, so the home is compared too.
+        // Connection ids are unique only within a node, so the home is compared too.
+        let isOwnedOnAnotherNode = current.exclusiveOwner != nil && current.home != settings.home
+        if current.exclusiveOwner != settings.exclusiveOwner || isOwnedOnAnotherNode {
             throw .locked(queue.name, host.name)
         }
         if settings.isDurable != current.isDurable {
@@ -186,7 +185,7 @@ extension Node {
 
     private func deleteQueue(
         in host: VirtualHost, _ name: String, id: UInt64
-    ) throws(ProtocolException) -> Answer {
+    ) throws(ProtocolException) -> NodeAnswer {
         guard let queue = host.queuesByName[name], queue.id == id else { return .removed(messages: 0) }
         host.removeQueue(name)
         topology.invalidateRoutes()
@@ -195,7 +194,7 @@ extension Node {
 
     private func bind(
         in host: VirtualHost, _ exchange: String, _ binding: Binding
-    ) throws(ProtocolException) -> Answer {
+    ) throws(ProtocolException) -> NodeAnswer {
         guard let source = host.exchanges[exchange] else { throw .noExchange(exchange, host.name) }
         switch binding.destination {
         case .queue(let name): if host.queuesByName[name] == nil { throw .noQueue(name, host.name) }
@@ -207,7 +206,7 @@ extension Node {
 
     private func unbind(
         in host: VirtualHost, _ exchange: String, _ binding: Binding
-    ) throws(ProtocolException) -> Answer {
+    ) throws(ProtocolException) -> NodeAnswer {
         // A deleted exchange has lost its bindings already.
         if let source = host.exchanges[exchange] {
             host.unbind(source, binding)

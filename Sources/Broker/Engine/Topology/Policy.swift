@@ -18,18 +18,19 @@ struct Policy: Hashable, Sendable {
     /// The pattern that names must match, in PCRE syntax. It is checked when the policy is set.
     @ExactName var pattern: String
     var appliesTo = Target.all
-    /// Of several policies that match, only the one of the highest priority counts.
+    /// Of several policies that match, only the one with the highest priority applies.
     var priority: Int64 = 0
     /// The settings, in the order of their names.
     var definition = FieldTable()
     /// The operator policy that is merged into this one. The name is empty if a queue has only an operator policy.
     var operatorName: String?
-    /// Why another policy may be the right one: its pattern gave no answer. The name is empty if no policy is left.
+    /// Set if the pattern of another policy could not be evaluated, so that policy might have applied instead. If no
+    /// policy is known to match, `name` is empty.
     var doubt: String?
 
     var rank: PolicyRank { PolicyRank(name: name, priority: Int(priority)) }
 
-    /// The settings that end messages or queues without a request.
+    /// The settings that remove messages or queues automatically.
     private static let dropping = ["message-ttl", "expires", "delivery-limit"]
     /// The groups of settings that keep messages. The first setting of a group turns the group on.
     private static let keeping = [
@@ -37,8 +38,8 @@ struct Policy: Hashable, Sendable {
         ["dead-letter-exchange", "dead-letter-routing-key", "dead-letter-strategy"],
     ]
 
-    /// This policy where others of a higher priority may be the right ones. It loses the settings that drop messages,
-    /// and gets those that keep messages from the others, unless it has its own.
+    /// The safest version of this policy, for when `others` have a higher priority and might match. It loses the
+    /// settings that drop messages, and takes the settings that keep messages from the others, unless it has its own.
     func doubted(by others: [Policy]) -> Policy {
         var pairs = definition.pairs.filter { !Self.dropping.contains($0.name) }
         for group in Self.keeping where definition[group[0]] == nil {
@@ -67,9 +68,9 @@ struct Policy: Hashable, Sendable {
 
 }
 
-/// The policies of a vhost, and which of them counts for a name.
+/// The policies of a vhost, and which of them applies to a name.
 struct Policies {
-    /// Counts changes: a cached `PolicyChoice` is valid for one version.
+    /// Incremented on every change. A cached `PolicyChoice` is valid for one version.
     private(set) var version: UInt64 = 0
     /// By name.
     private(set) var sorted: [Policy] = []
@@ -109,11 +110,12 @@ struct Policies {
         return true
     }
 
-    /// The policy that counts for an object, for a queue merged with its operator policy; nil without any. `steps` is
-    /// the work of matching.
+    /// The policy that applies to an object, or nil if none does. A queue's policy is merged with its operator policy.
+    /// `steps` is the number of pattern-matching steps that were spent.
     ///
-    /// A policy whose pattern gives no answer is passed over, as in RabbitMQ, and leaves a ``Policy/doubt``. All nodes
-    /// decide alike: the limit of matching counts steps, and the nodes are in one process with one release of PCRE2.
+    /// A policy whose pattern cannot be evaluated is skipped, as in RabbitMQ, and leaves a ``Policy/doubt``. All nodes
+    /// reach the same result, because the matching limit counts steps rather than time, and the nodes share one process
+    /// and so one release of PCRE2.
     func effective(for name: String, _ subject: PolicySubject) -> (policy: Policy?, steps: Int) {
         var steps = 0
         var doubt: String?
@@ -142,7 +144,7 @@ struct PolicyChoice {
 
     func isCurrent(in policies: Policies) -> Bool { found?.version == policies.version }
 
-    /// The policy that counts now.
+    /// The policy that currently applies.
     mutating func current(in policies: Policies, for name: String, _ subject: PolicySubject) -> Policy? {
         if let found, found.version == policies.version { return found.policy }
         let (policy, steps) = policies.effective(for: name, subject)

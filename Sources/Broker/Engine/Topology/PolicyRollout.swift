@@ -1,4 +1,4 @@
-/// Gives all queues of a node their policies after a change, a slice a tick, and knows which imports are under way.
+/// Gives all queues of a node their policies after a change, a slice per tick, and tracks which imports are under way.
 ///
 /// A queue's policy follows from the metadata alone, so that all nodes agree on it. It is looked up when policies or
 /// queues change, never for a message.
@@ -12,7 +12,7 @@ final class PolicyRollout {
     /// Imports that have begun and not ended. One whose node stays down never ends, so each has a deadline.
     private var imports: [(id: ImportID, deadline: Instant)] = []
 
-    /// Policies have changed: begins again with the first queue.
+    /// Starts again from the first queue, after policies have changed.
     func restart(in node: Node) {
         // A policy may name another alternate exchange, which makes cached routes stale.
         node.topology.invalidateRoutes()
@@ -22,7 +22,8 @@ final class PolicyRollout {
         node.later(.control { [self] in proceed(in: $0) })
     }
 
-    /// Does all remaining slices at once. Only for a node that is about to serve: it has no clients to hold up.
+    /// Runs all remaining slices at once. Use it only on a node that is not serving yet, and so has no clients to
+    /// delay.
     func finish(in node: Node) {
         #if PLANTED_FAULTS
             if node.plantedFault == .actOnEarlierPolicies { return }
@@ -64,17 +65,17 @@ final class PolicyRollout {
         if !isOver { imports.append((id, now.advanced(milliseconds: Limits.importMilliseconds))) }
     }
 
-    /// A node has started again, or is back in a majority: its imports have failed.
+    /// Forgets the imports of a node that has restarted or rejoined the majority, because they have failed.
     func endImports(of node: UInt32) { imports.removeAll { $0.id.node == node } }
 
     func isImporting(at now: Instant) -> Bool { imports.contains { now < $0.deadline } }
 }
 
 extension Node {
-    /// Whether the queues have the limits and dead-letter targets that they are meant to have. They do not while a policy
-    /// is rolled out, in the middle of an import, and while this node may have missed changes. Until they do, no message
-    /// expires, overflows or is dead-lettered, and no unused queue is deleted. Only a commit cannot wait: it rejects
-    /// messages under the policy of the moment.
+    /// Whether the queues have the limits and dead-letter targets that they are meant to have. They do not while a
+    /// policy is rolled out, in the middle of an import, and while this node may have missed changes. Until they do, no
+    /// message expires, overflows or is dead-lettered, and no unused queue is deleted. The exception is a commit, which
+    /// cannot wait and rejects messages under the current policy.
     var areLimitsFinal: Bool {
         #if PLANTED_FAULTS
             if plantedFault == .actOnEarlierPolicies { return true }

@@ -6,7 +6,8 @@ enum QueueArguments {
     static let type = "x-queue-type"
     static let maxPriority = "x-max-priority"
     static let singleActiveConsumer = "x-single-active-consumer"
-    /// Hints about memory and files. They change nothing: every queue here moves its backlog to the disk by itself.
+    /// Hints about memory and files. They have no effect, because every queue in Warren moves its backlog to disk
+    /// automatically.
     private static let mode = "x-queue-mode"
     private static let version = "x-queue-version"
     private static let inMemory = ["x-max-in-memory-length", "x-max-in-memory-bytes"]
@@ -84,7 +85,7 @@ enum ConsumerArguments {
     }
 }
 
-/// The optional arguments of `exchange.declare` that mean something here.
+/// The optional arguments of `exchange.declare` that Warren acts on.
 enum ExchangeArguments {
     static let alternate = "alternate-exchange"
 

@@ -1,8 +1,8 @@
 internal import WarrenAMQP
 
 /// The queues for one exchange and routing key, valid for one version of the topology.
-final class Route {
-    /// The wire bytes that name the exchange and the routing key: two short strings, length octets included.
+final class CachedRoute {
+    /// The wire bytes that name the exchange and the routing key: two short strings, length bytes included.
     let key: [UInt8]
     let virtualHost: VirtualHost
     let exchange: Exchange
@@ -42,7 +42,8 @@ final class Route {
         self.replies = replies
     }
 
-    /// Whether this is still the route for a key of its vhost.
+    /// Whether this route is for the key `bytes`, and is valid for the topology's `version`. The caller checks the
+    /// vhost.
     @inline(__always)
     func answers(_ bytes: UnsafeRawBufferPointer, version: UInt64) -> Bool {
         guard self.version == version, key.count == bytes.count else { return false }
@@ -53,29 +54,29 @@ final class Route {
     }
 }
 
-extension Route {
+extension CachedRoute {
     /// The queues for a message with this content header.
     func queues(for header: UnsafeRawBufferPointer) -> [Queue] {
         dependsOnHeaders ? queues(for: header, copies: []) : queues
     }
 
     /// The route of one message that has more routing keys; see `CopyHeader`.
-    func including(_ copies: [[UInt8]], header: [UInt8]) -> Route {
+    func including(_ copies: [[UInt8]], header: [UInt8]) -> CachedRoute {
         guard !copies.isEmpty else { return self }
         var replies = replies
         for case let address? in copies.map({ ReplyAddress(key: $0, of: exchange) }) where !replies.contains(address) {
             replies.append(address)
         }
-        return Route(
+        return CachedRoute(
             key: key, virtualHost: virtualHost, exchange: exchange,
             queues: header.withUnsafeBytes { queues(for: $0, copies: copies) }, dependsOnHeaders: false,
             version: version, replies: replies)
     }
 
     /// The same route for a message whose replies have been delivered.
-    var withoutReplies: Route {
+    var withoutReplies: CachedRoute {
         guard !replies.isEmpty else { return self }
-        return Route(
+        return CachedRoute(
             key: key, virtualHost: virtualHost, exchange: exchange, queues: queues, dependsOnHeaders: dependsOnHeaders,
             version: version)
     }
@@ -97,22 +98,23 @@ extension Route {
 /// that they do not evict each other with every message.
 struct Router {
     static let slots = 4096
-    /// References to queues in all cached routes above which the cache starts anew.
+    /// The cache is emptied when its routes hold more references to queues than this.
     static let maxReferences = 1_000_000
-    /// Longer lists of queues are shared by all routes that lead to the same queues: publishers with routing keys of
-    /// their own would fill the memory with them.
+    /// Longer lists of queues are shared by all routes that lead to the same queues. Otherwise publishers that use many
+    /// different routing keys would fill the memory with copies.
     static let maxOwnList = 1024
 
-    private var recent = [Route?](repeating: nil, count: Router.slots)
+    private var recent = [CachedRoute?](repeating: nil, count: Router.slots)
     private var sharedLists: [[Queue]] = []
     private var references = 0
     private var version: UInt64 = 0
 
-    /// The route for `key` (see `Route.key`), whose parts are `exchange` and `routingKey`; nil without the exchange.
+    /// The route for `key` (see `CachedRoute.key`), whose parts are `exchange` and `routingKey`. Nil if the exchange
+    /// does not exist.
     mutating func route(
         key: UnsafeRawBufferPointer, exchange: UnsafeRawBufferPointer, routingKey: UnsafeRawBufferPointer,
         in virtualHost: VirtualHost, node: Node
-    ) -> Route? {
+    ) -> CachedRoute? {
         let slot = Router.slot(of: key) & ~1
         if let known = recent[slot], known.virtualHost === virtualHost,
             known.answers(key, version: node.topology.version)
@@ -128,20 +130,20 @@ struct Router {
         if version != node.topology.version {
             version = node.topology.version
             // Old routes keep deleted queues in memory.
-            if references > Self.slots { startAnew() }
+            if references > Self.slots { emptyCache() }
         }
         let (queues, usedHeaders) = virtualHost.route(from: found, routingKey) { nil }
-        let route = Route(
+        let replyAddress = queues.isEmpty ? ReplyAddress(key: routingKey, of: found) : nil
+        let route = CachedRoute(
             key: Array(key), virtualHost: virtualHost, exchange: found, queues: counted(queues),
-            dependsOnHeaders: usedHeaders, version: node.topology.version,
-            replies: queues.isEmpty ? ReplyAddress(key: routingKey, of: found).map { [$0] } ?? [] : [])
+            dependsOnHeaders: usedHeaders, version: node.topology.version, replies: replyAddress.map { [$0] } ?? [])
         recent[slot | 1] = recent[slot]
         recent[slot] = route
         return route
     }
 
-    private mutating func startAnew() {
-        recent = [Route?](repeating: nil, count: Self.slots)
+    private mutating func emptyCache() {
+        recent = [CachedRoute?](repeating: nil, count: Self.slots)
         sharedLists = []
         references = 0
     }
@@ -156,7 +158,7 @@ struct Router {
         {
             return known
         }
-        if references + queues.count > Self.maxReferences { startAnew() }
+        if references + queues.count > Self.maxReferences { emptyCache() }
         references += queues.count
         if isLong { sharedLists.append(queues) }
         return queues
@@ -180,8 +182,8 @@ struct Router {
 }
 
 extension Node {
-    /// The route for a key as `Route.key` has it; nil without the exchange.
-    func route(_ key: [UInt8], in host: VirtualHost) -> Route? {
+    /// The route for a key in the format of `CachedRoute.key`, or nil if the exchange does not exist.
+    func route(_ key: [UInt8], in host: VirtualHost) -> CachedRoute? {
         key.withUnsafeBytes { key in
             PublishMethod(key: key).flatMap {
                 router.route(key: key, exchange: $0.exchange, routingKey: $0.routingKey, in: host, node: self)

@@ -1,10 +1,10 @@
 internal import WarrenAuth
 internal import WarrenManagementModel
 
-/// What is declared on a node: virtual hosts, queues and settings. Caches of routes and rights compare the versions to
-/// see that they are stale.
+/// What is declared on a node: virtual hosts, queues and settings. Caches of routes and rights compare versions to
+/// detect that they are stale.
 struct Topology {
-    /// The index of the last change. The index of its declaration is a queue's id.
+    /// The index of the last change. A queue's id is the index of its declaration.
     private(set) var index: UInt64 = 0
     /// Raised whenever a route may have changed: a cached route is valid for one version.
     private(set) var version: UInt64 = 1
@@ -19,11 +19,12 @@ struct Topology {
     /// In the order of their declarations, with gaps where queues were deleted.
     private(set) var queues = SlotList<Queue>(\.listPosition)
     private var queuesByID: [UInt64: Queue] = [:]
-    /// Deleted queues that deliveries or consumers still name.
+    /// Deleted queues that deliveries or consumers still refer to.
     private(set) var retired: [UInt64: Queue] = [:]
     private(set) var exclusiveQueues: [ConnectionID: [UInt64]] = [:]
 
-    /// Has the virtual host "/". The salt of guest is fixed, so that all nodes agree; the password is public anyway.
+    /// Creates a topology with the virtual host "/". The salt of guest's password is fixed so that all nodes agree. The
+    /// password is public anyway.
     init(hasGuest: Bool) {
         if hasGuest {
             settings.set(.user(UserInfo(administrator: Users.guest, PasswordHash(password: Users.guest, salt: 0))))
@@ -31,7 +32,7 @@ struct Topology {
         addVirtualHost(named: "/", permittingGuest: true)
     }
 
-    /// Sets the index. Only a recovery goes back: rewritten records are older than their neighbours.
+    /// Sets the index. Only recovery moves it backwards, because rewritten records are older than their neighbours.
     mutating func move(to index: UInt64) { self.index = index }
 
     mutating func invalidateRoutes() { version += 1 }
@@ -41,12 +42,12 @@ struct Topology {
     /// In the order of their names.
     var sortedVirtualHosts: [VirtualHost] { virtualHosts.sortedValues }
 
-    /// The vhost of a connection until `connection.open` chooses one. If "/" is deleted, an empty one stands in that no
-    /// client can open.
+    /// The vhost of a connection until `connection.open` chooses one. If "/" is deleted, an empty placeholder is used,
+    /// which no client can open.
     var defaultVirtualHost: VirtualHost { virtualHosts["/"] ?? VirtualHost(name: "/") }
 
     /// Does nothing if the vhost exists. Cached routes belong to one vhost, so a new vhost makes none of them stale.
-    /// Journals from before there were permissions rely on `permittingGuest`.
+    /// Journals written before permissions were introduced rely on `permittingGuest`.
     mutating func addVirtualHost(named name: String, permittingGuest: Bool) {
         guard virtualHosts[name] == nil else { return }
         let host = VirtualHost(name: name)
@@ -79,12 +80,12 @@ struct Topology {
             change(&settings)
         }
         settingsVersion += 1
-        // A cached route also says that its publisher may use the route.
+        // A cached route also records that its publisher has permission to use it.
         invalidateRoutes()
     }
 
     /// Clears the limits and permissions of a user who is being added or deleted.
-    mutating func clearBelongings(of user: String) {
+    mutating func clearLimitsAndPermissions(of user: String) {
         settings.clear(Setting.ID(.userLimit, name: user))
         for host in virtualHosts.values {  // order-free: each by itself
             for kind in [Setting.Kind.permission, .topicPermission] {
@@ -112,7 +113,7 @@ struct Topology {
     /// Returns the ids of the queues that end with a connection.
     mutating func removeOwner(_ owner: ConnectionID) -> [UInt64] { exclusiveQueues.removeValue(forKey: owner) ?? [] }
 
-    /// Marks a queue as deleted. The queue stays alive while deliveries or consumers name it.
+    /// Marks a queue as deleted. The queue stays alive while deliveries or consumers refer to it.
     mutating func remove(_ queue: Queue) {
         queue.isDeleted = true
         queuesByID[queue.id] = nil
@@ -121,10 +122,10 @@ struct Topology {
         if queue.isReferenced { keepUntilSettled(queue) }
     }
 
-    /// Keeps a deleted queue alive for a delivery that still names the queue.
+    /// Keeps a deleted queue alive for a delivery that still refers to it.
     mutating func keepUntilSettled(_ queue: Queue) { retired[queue.id] = queue }
 
-    /// Forgets a deleted queue once nothing names the queue any more.
+    /// Forgets a deleted queue once nothing refers to it any more.
     @inline(__always)
     mutating func letGo(of queue: Queue) {
         if queue.isDeleted, !queue.isReferenced { retired[queue.id] = nil }

@@ -28,8 +28,8 @@ final class VirtualHost {
         add(Exchange(name: "", settings: ExchangeDefinition(kind: .direct, isDurable: true)))
     }
 
-    /// Durable exchanges that were deleted since `Node.journalCascade` last ran.
-    var gone: [String] = []
+    /// Durable exchanges that were deleted since `TopologyJournal.journalCascade` last ran.
+    var deletedExchanges: [String] = []
     /// Bindings by destination, each with its source exchange, oldest first.
     private var incoming: [Destination: [(source: Exchange, binding: Binding)]] = [:]
 
@@ -39,7 +39,7 @@ final class VirtualHost {
     /// Breaks the references between the vhost and its queues when the node ends.
     func dissolve() { queuesByName.removeAll() }
 
-    /// Copies of messages that its exchanges have sent to queues, the deleted exchanges too.
+    /// Copies of messages that its exchanges have sent to queues, including exchanges that have since been deleted.
     var routed: UInt64 {
         exchanges.values.reduce(routedByDeleted) { $0 &+ $1.counters.publishOut }  // order-free: a sum
     }
@@ -73,22 +73,22 @@ final class VirtualHost {
         for exchange in unbindAll(from: .queue(name)) { removeExchange(exchange) }
     }
 
-    /// Removes an exchange with the bindings from it and to it; auto-delete exchanges that lose their last binding
-    /// that way go too, and so on.
+    /// Removes an exchange and the bindings from and to it. Auto-delete exchanges that lose their last binding as a
+    /// result are removed too, recursively.
     func removeExchange(_ exchange: Exchange) {
         // A list instead of recursion: clients can make chains long enough to overflow the stack.
-        var going = [exchange]
-        while let exchange = going.popLast() {
+        var pending = [exchange]
+        while let exchange = pending.popLast() {
             guard exchanges[exchange.name] === exchange else { continue }
             exchanges[exchange.name] = nil
             routedByDeleted &+= exchange.counters.publishOut
-            if exchange.settings.isDurable { gone.append(exchange.name) }
+            if exchange.settings.isDurable { deletedExchanges.append(exchange.name) }
             var seen: Set<Destination> = []
             for binding in exchange.bindings where seen.insert(binding.destination).inserted {
                 incoming[binding.destination]?.removeAll { $0.source === exchange }
                 if incoming[binding.destination]?.isEmpty == true { incoming[binding.destination] = nil }
             }
-            going += unbindAll(from: .exchange(exchange.name))
+            pending += unbindAll(from: .exchange(exchange.name))
         }
     }
 
@@ -107,7 +107,8 @@ final class VirtualHost {
     /// alternate exchanges where no binding matches (RabbitMQ, "Exchange to Exchange Bindings", "Alternate Exchanges").
     /// Each exchange is visited once, so that cycles end.
     ///
-    /// `copies` are more routing keys. `headers` is called at most once, if a headers exchange is on the way; `usedHeaders` says whether it was.
+    /// `copies` are the additional routing keys from `CC` and `BCC`. `headers` is called at most once, if a headers
+    /// exchange is on the way; `usedHeaders` says whether it was.
     func route(
         from exchange: Exchange, _ routingKey: UnsafeRawBufferPointer, copies: [[UInt8]] = [],
         headers: () -> FieldTable?

@@ -130,7 +130,7 @@ struct MinorityTests {
     func control() throws {
         let cluster = try TestCluster()
         let node = try cluster.node(1)
-        func change() -> (() -> Answer?) {
+        func change() -> (() -> NodeAnswer?) {
             let box = Box()
             node.change(.declareVirtualHost(name: "v")) { box.answer = $0 }
             return { box.answer }
@@ -142,5 +142,5 @@ struct MinorityTests {
         #expect(failure.text.contains("node 'warren1@localhost' cannot reach a majority of its cluster"))
     }
 
-    private final class Box { var answer: Answer? }
+    private final class Box { var answer: NodeAnswer? }
 }

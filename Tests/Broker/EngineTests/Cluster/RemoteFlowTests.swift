@@ -170,7 +170,8 @@ struct RemoteFlowTests {
         #expect(cluster.run { client.bodies.count == 5 })
         client.send(BasicAck(deliveryTag: 0, multiple: true), 1)
         cluster.run(50)
-        let (home, other) = try (cluster.node(1), cluster.node(2))
+        let home = try cluster.node(1)
+        let other = try cluster.node(2)
         let queue = try cluster.queue("q", on: 1)
         #expect(queue.counters.publish == 5 && queue.counters.deliver == 5 && queue.counters.ack == 5)
         #expect(other.clientCounters.publish == 5 && other.clientCounters.deliver == 5)
@@ -192,7 +193,8 @@ struct RemoteFlowTests {
         for _ in 0..<30 { client.publish([UInt8](repeating: 7, count: 100_000), to: "q", 1) }
         client.forgetFrames()
         client.send(TxCommit(), 1)
-        let (home, other) = try (cluster.node(1), cluster.node(2))
+        let home = try cluster.node(1)
+        let other = try cluster.node(2)
         // The relay's window holds only a part of it.
         #expect(cluster.run { home.connections.values.contains { $0.unfinished.bytes > 200_000 } })
         #expect(home.clientCounters.publish == 0)

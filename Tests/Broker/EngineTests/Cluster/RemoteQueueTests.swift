@@ -30,7 +30,8 @@ struct RemoteQueueTests {
     @Test("a client that declares a queue while its predecessor on another node still dead-letters gets a new one")
     func declaredMeanwhile() throws {
         let cluster = try TestCluster()
-        let (owner, client) = try (cluster.client(1), cluster.client(2))
+        let owner = try cluster.client(1)
+        let client = try cluster.client(2)
         let declare = QueueDeclare(
             queue: "q", autoDelete: true,
             arguments: ["x-dead-letter-exchange": .string(""), "x-dead-letter-routing-key": .string("dead")])
@@ -152,7 +153,8 @@ struct RemoteQueueTests {
     @Test("what a client holds from another node under a channel-wide prefetch does not stop its own node's queues")
     func prefetchOfTwoNodes() throws {
         let cluster = try TestCluster()
-        let (client, owner) = try (cluster.client(1), cluster.client(2))
+        let client = try cluster.client(1)
+        let owner = try cluster.client(2)
         #expect(cluster.ask(client, QueueDeclare(queue: "here")) == "queue.declare-ok")
         #expect(cluster.ask(owner, QueueDeclare(queue: "away")) == "queue.declare-ok")
         #expect(cluster.settle())
@@ -230,7 +232,7 @@ struct RemoteQueueTests {
         for number in 0..<3 { owner.publish("m\(number)", to: "", key: "q", persistent: true, 1) }
         #expect(cluster.settle())
         var answers: [String] = []
-        func ask(_ request: Request) throws {
+        func ask(_ request: NodeRequest) throws {
             try cluster.node(3).request(request, in: "/") { answers.append("\($0)") }
             cluster.run(100)
         }

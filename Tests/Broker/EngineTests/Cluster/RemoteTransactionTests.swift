@@ -23,7 +23,8 @@ struct RemoteTransactionTests {
         #expect(cluster.ask(client, TxSelect()) == "tx.select-ok")
         for name in ["q1", "q2"] { client.publish("in \(name)", to: "", key: name, persistent: true, 1) }
         cluster.run(50)
-        let (far, near) = try (cluster.queue("q1", on: 1), cluster.queue("q2", on: 2))
+        let far = try cluster.queue("q1", on: 1)
+        let near = try cluster.queue("q2", on: 2)
         #expect(far.storedReadyCount == 0 && near.storedReadyCount == 0)
         #expect(cluster.ask(client, TxCommit()) == "tx.commit-ok")
         #expect(far.storedReadyCount == 1 && near.storedReadyCount == 1)
@@ -60,7 +61,8 @@ struct RemoteTransactionTests {
         cluster.run(milliseconds)
         client.connection.transportClosed()
         cluster.run(200)
-        let (far, near) = try (cluster.queue("q1", on: 1), cluster.queue("q2", on: 2))
+        let far = try cluster.queue("q1", on: 1)
+        let near = try cluster.queue("q2", on: 2)
         #expect(far.storedReadyCount == 0 && far.unackedCount == 0 && near.storedReadyCount == 1)
         #expect(try cluster.node(2).cluster?.relays.own.isEmpty == true)
     }

@@ -94,7 +94,8 @@ struct ClientLimitTests {
     @Test("what clients leave unread counts as memory, and publishers wait before it takes too much")
     func unread() throws {
         let node = Node(NodeConfiguration(memoryLimit: 3_000_000, seed: 1), now: Instant(nanoseconds: 0))
-        let (reader, publisher) = try (WireClient(node, opening: [1]), WireClient(node, opening: [1]))
+        let reader = try WireClient(node, opening: [1])
+        let publisher = try WireClient(node, opening: [1])
         reader.send(QueueDeclare(queue: "q"), 1)
         reader.send(BasicConsume(queue: "q", noAck: true), 1)
         reader.tick()

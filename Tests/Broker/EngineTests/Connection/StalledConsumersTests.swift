@@ -78,7 +78,8 @@ struct StalledConsumersTests {
     @Test("a long backlog of a queue on another node leaves the queues of the client's node their turn")
     func backlogElsewhere() throws {
         let cluster = try TestCluster()
-        let (owner, client) = try (cluster.client(1), cluster.client(2))
+        let owner = try cluster.client(1)
+        let client = try cluster.client(2)
         #expect(cluster.ask(owner, QueueDeclare(queue: "long")) == "queue.declare-ok")
         #expect(cluster.ask(client, QueueDeclare(queue: "short")) == "queue.declare-ok")
         #expect(cluster.settle())

@@ -64,7 +64,8 @@ struct MirrorMoveTests {
     @Test("a deletion is answered although the leader crashes before its answer arrives")
     func deleted() throws {
         let (cluster, old, _, far) = try cluster()
-        let (node, client) = try (cluster.node(far), cluster.client(far))
+        let node = try cluster.node(far)
+        let client = try cluster.client(far)
         cluster.delay(old, to: far, 300)
         client.send(QueueDelete(queue: "m"), 1)
         #expect(cluster.run { node.topology.virtualHosts["/"]?.queuesByName["m"] == nil })

@@ -75,7 +75,8 @@ struct ConfirmsTests {
             func check(_ confirms: inout Confirms) {
                 _ = confirms.flush(
                     ack: { tag, multiple in
-                        for number in 1...tag where (multiple || number == tag) && !settled.contains(number) {
+                        let covered = multiple ? 1...tag : tag...tag
+                        for number in covered where !settled.contains(number) {
                             #expect(waits[number] == 0 && !refused.contains(number), "seed \(seed) round \(round)")
                             settled.insert(number)
                         }

@@ -91,7 +91,8 @@ struct DeadLetterCrashTests {
             crash += 1
             try #require(crash < 200, "it ends at last")
         }
-        #expect(sawAfter && (sawBefore || death == .overLength))
+        #expect(sawAfter)
+        if death != .overLength { #expect(sawBefore) }
     }
 
     @Test("a confirm does not come before the disk has the message, though it has left its queue")
@@ -322,7 +323,8 @@ struct DeadLetterCrashTests {
             #expect(found.unreadable == 0)
             let host = try #require(again.topology.virtualHosts["/"])
             let counts = ["q", "dead"].map { host.queuesByName[$0]?.readyCount ?? -1 }
-            #expect(counts == [0, count] || counts == [count, 0] && !isAnswered, "\(counts) after \(crash) batches")
+            let isRolledBack = counts == [count, 0] && !isAnswered
+            #expect(counts == [0, count] || isRolledBack, "\(counts) after \(crash) batches")
             if isAnswered { break }
             crash += 1
             try #require(crash < 100, "it is answered at last")

@@ -70,7 +70,8 @@ struct QuorumModel {
         var held: [(sequence: UInt64, message: Message)] = []
 
         var isListed: Bool { !isCancelled && !isForGets }
-        var isWilling: Bool { isListed && (prefetch == 0 || held.count < prefetch) }
+        var hasCredit: Bool { prefetch == 0 || held.count < prefetch }
+        var isWilling: Bool { isListed && hasCredit }
     }
 
     struct Origin {
@@ -215,7 +216,8 @@ struct QuorumModel {
         case .attach(let id, let prefetch, let isExclusive):
             if place(node, id) != nil { return "consumerExists" }
             let listed = consumers.filter(\.isListed)
-            if listed.contains(where: \.isExclusive) || isExclusive && !listed.isEmpty { return "inExclusiveUse" }
+            let cannotBeExclusive = isExclusive && !listed.isEmpty
+            if listed.contains(where: \.isExclusive) || cannotBeExclusive { return "inExclusiveUse" }
             consumers.append(Consumer(node: node, id: id, prefetch: prefetch, isExclusive: isExclusive))
             round.append((node, id))
             return "attached"
@@ -311,7 +313,8 @@ struct QuorumModel {
 
     private mutating func takeBack(_ message: Message, toEnd: Bool, _ cause: QuorumReturn = .client) {
         var message = message
-        if cause == .client || cause == .lost && message.count == 0 { message.count += 1 }
+        let isFirstDeliveryLost = cause == .lost && message.count == 0
+        if cause == .client || isFirstDeliveryLost { message.count += 1 }
         if cause == .client, let limit = limits.deliveryLimit, message.count > limit {
             return drop(message, "deliveryLimit")
         }

@@ -149,7 +149,9 @@ struct QuorumOriginTests {
             let header = batch.finish().withUnsafeBytes { QuorumBatchHeader($0) }
             return try #require(header)
         }
-        let (early, missing, late) = try (header(1, 2), header(3, 1), header(4, 2))
+        let early = try header(1, 2)
+        let missing = try header(3, 1)
+        let late = try header(4, 2)
         var logged = LoggedCommands(term: 1)
         logged.add(early)
         let contained = [early, missing, late].map { logged.contains($0) }

@@ -23,7 +23,7 @@ struct QuorumRandomTests {
                 let found = Observed(queue)
                 try #require(found == Observed(model), "seed \(seed), step \(step): \(Observed(model))")
             }
-            isFilled = isFilled || first.readyCount > 3 && first.unackedCount > 3
+            if first.readyCount > 3, first.unackedCount > 3 { isFilled = true }
             guard step % 8 == 7 else { continue }
             let snapshot = first.snapshot
             try #require(snapshot == second.snapshot, "seed \(seed), step \(step)")

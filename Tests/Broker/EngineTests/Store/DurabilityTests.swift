@@ -338,7 +338,7 @@ struct DurabilityTests {
             most = max(most, disk.byteCount)
         }
         client.settle(disk)
-        #expect(most < 40_000, "3,000 messages of about 160 octets went through")
+        #expect(most < 40_000, "3,000 messages of about 160 bytes went through")
         let (again, found) = try disk.afterCrash().start()
         #expect(found.messages == 2 && found.unreadable == 0)
         let other = try self.client(again)

@@ -100,7 +100,8 @@ struct DurableTransactionTests {
                 $0 + (again.topology.virtualHosts["/"]?.queuesByName[$1]?.readyCount ?? 0)
             }
             let isCommitted = isDeadLettered ? left == old + new : left >= old
-            #expect(isCommitted || left == old && !isAnswered, "\(left) after \(crash) batches")
+            let isRolledBack = left == old && !isAnswered
+            #expect(isCommitted || isRolledBack, "\(left) after \(crash) batches")
             crash += 1
             try #require(crash < 50, "it is answered at last")
         }

@@ -115,7 +115,8 @@ struct EarlyConfirmTests {
         cluster.run(200)
         #expect(hasLeft() && client.closing == nil)
         // A queue that is deleted first may refuse the message.
-        #expect(cluster.run { client.confirmed.acks == [1] || (ending == .deleted && client.confirmed.nacks == [1]) })
+        let isRefusedByDeletion = { ending == .deleted && client.confirmed.nacks == [1] }
+        #expect(cluster.run { client.confirmed.acks == [1] || isRefusedByDeletion() })
     }
 
     @Test("a message that clients have acknowledged in every queue is confirmed before the disk has it, once")

@@ -322,7 +322,7 @@ extension Node {
 extension TestCluster {
     /// Changes the metadata through a node and waits for the answer.
     func change(_ number: Int, _ change: TopologyChange) throws {
-        var answer: Answer?
+        var answer: NodeAnswer?
         try node(number).change(change) { answer = $0 }
         #expect(run { answer != nil })
         guard case .done? = answer else {

@@ -9,7 +9,8 @@ struct TopicTrieTests {
     private func matches(_ pattern: ArraySlice<Substring>, _ words: ArraySlice<Substring>) -> Bool {
         guard let first = pattern.first else { return words.isEmpty }
         if first == "#" {
-            return matches(pattern.dropFirst(), words) || !words.isEmpty && matches(pattern, words.dropFirst())
+            if matches(pattern.dropFirst(), words) { return true }
+            return !words.isEmpty && matches(pattern, words.dropFirst())
         }
         guard let word = words.first, first == "*" || first == word else { return false }
         return matches(pattern.dropFirst(), words.dropFirst())

@@ -54,7 +54,7 @@ struct WideExchangeTests {
         #expect(lists[0] == lists[1])
     }
 
-    private func route(_ routingKey: String, on node: Node) -> Route? {
+    private func route(_ routingKey: String, on node: Node) -> CachedRoute? {
         var key = WireWriter()
         key.writeShortString("amq.fanout")
         key.writeShortString(routingKey)

@@ -371,6 +371,7 @@ struct RollForwardTests {
         other.settle(copy)
         var counts: [Int] = []
         for name in ["q", "k"] { counts.append(other.drain(name, 1).count) }
-        #expect(counts == [1, 1] || !isAnswered && counts == [0, 0], "\(counts)")
+        let isRolledBack = !isAnswered && counts == [0, 0]
+        #expect(counts == [1, 1] || isRolledBack, "\(counts)")
     }
 }

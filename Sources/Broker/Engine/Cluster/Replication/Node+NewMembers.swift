@@ -36,9 +36,10 @@ extension Node {
     /// Whether a new member may replace the present one. A lost member is replaced only by an incarnation that this
     /// start has asked for.
     private func mayBegin(_ member: MemberID, after replica: RaftReplica) -> Bool {
-        replica.isLost
-            ? member.incarnation >= newIncarnations && member.incarnation > replica.group.member.incarnation
-            : replica.group.id != RaftRecord.metadata && member > replica.group.member
+        if replica.isLost {
+            return member.incarnation >= newIncarnations && member.incarnation > replica.group.member.incarnation
+        }
+        return replica.group.id != RaftRecord.metadata && member > replica.group.member
     }
 
     /// Tells the sender that the member it wrote to is gone, and which incarnation a new member must have.
@@ -54,8 +55,8 @@ extension Node {
 
 /// Says that a node no longer has a member.
 ///
-///     0   member           8 octets   its incarnation
-///     8   wanted           8 octets   the incarnation of the member that may replace it
+///     0   member           8 bytes   its incarnation
+///     8   wanted           8 bytes   the incarnation of the member that may replace it
 struct MemberLoss: Equatable {
     let member: UInt64
     let wanted: UInt64

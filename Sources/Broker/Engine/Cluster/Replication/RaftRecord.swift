@@ -2,7 +2,7 @@ internal import WarrenBasics
 internal import WarrenJournal
 internal import WarrenRaft
 
-/// The records of a Raft group in the journal. Sizes are in octets; numbers are little-endian.
+/// The records of a Raft group in the journal. Sizes are in bytes; numbers are little-endian.
 ///
 ///     raftWrite       group 8 | `WriteFlags` 1 | first index 8
 ///       if flagged    the member that wrote the record
@@ -11,8 +11,8 @@ internal import WarrenRaft
 ///     raftSnapshot    group 8 | index 8 | term 8 | offset 8 | flags 1 | voters 4 | learners 4 | members | bytes
 ///     a member        node 4 | incarnation 8, or 4 without the flag for long members, as earlier versions wrote
 ///
-/// A `raftWrite` replaces all entries stored before, from its first index on. A snapshot counts once its last piece is
-/// there.
+/// A `raftWrite` replaces all entries stored before, from its first index on. A snapshot takes effect once its last
+/// piece has been written.
 enum RaftRecord {
     /// The number of the metadata group.
     static let metadata: UInt64 = 1
@@ -183,7 +183,8 @@ struct StoredGroup {
         guard let latest = memberships.last else { return named ?? MemberID(node: node) }
         guard let named else { return (latest.voters + latest.learners).last { $0.node == node } }
         // The log of a new member may not have reached the entry that added it.
-        return latest.contains(named) || !memberships.contains { $0.contains(named) } ? named : nil
+        let wasRemoved = !latest.contains(named) && memberships.contains { $0.contains(named) }
+        return wasRemoved ? nil : named
     }
 
     /// Whether the member was added to a group that was already running.
@@ -304,9 +305,8 @@ extension ByteReader {
             guard let member = member(isLong: isLong) else { return nil }
             members.append(member)
         }
-        let sorted = (Array(members[..<Int(voters)]), Array(members[Int(voters)...]))
         // A valid record names no member twice.
         guard Set(members).count == members.count, members.count <= Membership.maxMembers else { return nil }
-        return Membership(voters: sorted.0, learners: sorted.1)
+        return Membership(voters: Array(members[..<Int(voters)]), learners: Array(members[Int(voters)...]))
     }
 }

@@ -15,16 +15,16 @@ extension RaftReplica {
     /// Writes that this member is a new one.
     func journalBeginning() {
         node.store.appendRecords {
-            RaftRecord.appendBeginning(group: group.id, of: group.member, saidOfOthers, to: &$0)
+            RaftRecord.appendBeginning(group: group.id, of: group.member, othersLostFlag, to: &$0)
         }
     }
 
     /// Writes that there is no member here any more.
     func journalLoss() {
-        node.store.appendRecords { RaftRecord.appendLoss(group: group.id, saidOfOthers, to: &$0) }
+        node.store.appendRecords { RaftRecord.appendLoss(group: group.id, othersLostFlag, to: &$0) }
     }
 
-    private var saidOfOthers: RaftRecord.WriteFlags { areOthersLost ? .othersLost : [] }
+    private var othersLostFlag: RaftRecord.WriteFlags { areOthersLost ? .othersLost : [] }
 
     /// The members of the node's other groups have been marked as lost.
     func othersAreTold() {
@@ -32,7 +32,7 @@ extension RaftReplica {
         node.store.appendRecords { RaftRecord.appendTold(to: &$0) }
     }
 
-    /// Something of the group has become durable.
+    /// Handles a write or a snapshot of the group that has become durable.
     func happened(_ event: RaftDurability) {
         guard let machine, !isLost, !hasEnded else {
             isSnapshotPending = false
@@ -53,8 +53,9 @@ extension RaftReplica {
         wake()
     }
 
-    /// Frees what was kept for a follower that was being sent a snapshot, if that is over. Otherwise only the next
-    /// snapshot would do that, and none comes while publishers wait for the memory.
+    /// Frees the entries and snapshots that were kept for a follower, once it is no longer catching up. Otherwise only
+    /// the next snapshot would free them, and no snapshot is taken while publishers are blocked waiting for that
+    /// memory.
     func dropCovered() {
         guard let machine, !group.isFollowerCatchingUp(now: node.now.nanoseconds) else { return }
         let before = (group.basePosition, snapshots.count)
@@ -72,7 +73,7 @@ extension RaftReplica {
 
     /// Writes everything that the group needs from the journal again, so that older segments can be removed: a snapshot
     /// of the state machine, the hard state, and the entries that are not applied yet. A large snapshot takes several
-    /// ticks. The caller may know that the disk has room for it.
+    /// ticks. Pass `hasRoom` if the disk is already known to have room for it.
     func writeSnapshot(hasRoom: Bool = false) {
         guard !isSnapshotPending, !isInstalling, writing == nil, !isCarryingOut, !group.needsFlush, output.isEmpty,
             !hasEnded, isLost || hasRoom || node.store.space.mayCopy(neededBytes)
@@ -86,7 +87,7 @@ extension RaftReplica {
         node.store.appendRecords { journal in
             let rest = (index + 1..<max(group.lastPosition.index, index) + 1).compactMap { group.entry(at: $0) }
             RaftRecord.append(
-                group: group.id, of: group.member.incarnation > 0 ? group.member : nil, saidOfOthers,
+                group: group.id, of: group.member.incarnation > 0 ? group.member : nil, othersLostFlag,
                 hardState: group.hardState, firstIndex: index + 1, rest, to: &journal)
         }
         guard index > 0, let term = group.term(at: index), let machine else { return self.floor = floor }
@@ -97,18 +98,17 @@ extension RaftReplica {
         // Every slice must show the state at this index, whenever it is written.
         group.setApplyingHeld(true)
         continueSnapshot()
-        // An idle group has no alarm: nothing else would ask for the next slice.
+        // An idle group has no alarm, so nothing else would ask for the next slice.
         if writing != nil { wake() }
     }
 
-    /// Writes the next slice of a snapshot, unless much of the snapshot waits for the disk. Other queues may keep the disk
-    /// busy all the time, and this group applies nothing before the last slice: so the snapshot then goes on with a small
-    /// share.
+    /// Writes the next slice of a snapshot, unless too much of the snapshot is waiting for the disk. Other queues may
+    /// keep the disk busy all the time, and this group applies nothing until the last slice is written. So the snapshot
+    /// continues on a busy disk too, with a smaller share.
     func continueSnapshot() {
         guard var slice = writing else { return }
         if slice.end <= node.store.journal.durable { slice.durable = slice.journaled }
-        let isBehind = node.store.isBusy
-        let share = isBehind ? Limits.rewritingPendingBytes / 8 : Limits.rewritingPendingBytes
+        let share = node.store.isBusy ? Limits.busySnapshotPendingBytes : Limits.rewritingPendingBytes
         guard slice.journaled - slice.durable < share else { return }
         // Leaves one reference to the bytes, so that appending does not copy them.
         writing = nil
@@ -127,7 +127,7 @@ extension RaftReplica {
         wake()
     }
 
-    /// Gives up a snapshot that is being written: there is a newer one.
+    /// Abandons the snapshot that is being written, because a newer one has arrived.
     private func endWriting() {
         writing = nil
         group.setApplyingHeld(false)
@@ -178,7 +178,7 @@ extension RaftReplica {
     }
 }
 
-/// Something of a group that has become durable.
+/// A write or a snapshot of a Raft group that has become durable.
 enum RaftDurability {
     /// All writes up to a ticket.
     case written(ticket: UInt64)

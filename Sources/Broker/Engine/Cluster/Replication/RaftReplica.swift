@@ -2,7 +2,7 @@ internal import WarrenRaft
 
 /// The state machine of a Raft group on one node, which applies the entries.
 protocol ReplicatedMachine: AnyObject {
-    /// Applies one committed entry. All entries come in order, also those that are no commands.
+    /// Applies one committed entry. All entries come in order, including those that are not commands.
     func apply(_ entry: RaftEntry)
     /// The state after the entry at `index`, which was applied last, in slices. Nothing is applied before the last
     /// slice has been written.
@@ -27,7 +27,7 @@ protocol ReplicatedMachine: AnyObject {
     func isLogTooLong(_ group: borrowing RaftGroup) -> Bool
     /// About how many bytes a snapshot has.
     var snapshotBytes: Int { get }
-    /// How many entries before a snapshot are kept for members that are late.
+    /// How many entries before a snapshot are kept for members that lag behind.
     var entriesKept: UInt64 { get }
 }
 
@@ -59,7 +59,7 @@ final class RaftReplica {
     /// The last ticket that the journal has synced, and the last one that was reported to the group.
     private var persisted: UInt64 = 0
     private var reported: UInt64 = 0
-    /// Durable snapshots, oldest first. The last one counts; a follower may still need an earlier one.
+    /// Durable snapshots, oldest first. The last one is current, but a follower may still need an earlier one.
     var snapshots: [(index: UInt64, bytes: [UInt8])] = []
     /// A snapshot that this node has taken is on its way to the disk.
     var isSnapshotPending = false
@@ -192,7 +192,7 @@ final class RaftReplica {
         try? change(.addLearner(MemberID(node: lost.node, incarnation: incarnation)))
     }
 
-    /// What was written up to a ticket is durable; the group hears of it in the next tick.
+    /// Notes that the writes up to `ticket` are durable. The group is told in the next tick.
     func isDurable(_ ticket: UInt64) {
         persisted = max(persisted, ticket)
         wake()
@@ -217,7 +217,8 @@ final class RaftReplica {
             group.persisted(persisted, now: now, into: &output)
         }
         if let due = group.nextDeadline, due <= now { group.tick(now: now, into: &output) }
-        // A flush gives out a limited amount, and the results may need another flush. The rest waits for the next tick.
+        // A flush produces a limited amount of output, and the results may need another flush. The rest waits for the
+        // next tick.
         for _ in 0..<Limits.flushesPerTick {
             machine.prepareFlush()
             group.flush(now: now, into: &output)

@@ -23,6 +23,8 @@ final class Replicas {
     var alarmCount: Int { alarms.count }
     /// About how many alarms belong to replicas that were removed.
     private var staleAlarms = 0
+    /// Up to this many stale alarms are left in the heap, however small it is.
+    private static let staleAlarmsTolerated = 1024
     /// The other nodes that can be reached, ascending, and the incarnation of each.
     private(set) var upNodes: [UInt32] = []
     private var incarnations: [UInt32: UInt64] = [:]
@@ -41,7 +43,7 @@ final class Replicas {
         byGroup[replica.group.id] = nil
         all.removeAll { $0 === replica }
         staleAlarms += replica.alarms.count
-        if staleAlarms > 1024, staleAlarms > alarms.count / 2 { forgetStaleAlarms() }
+        if staleAlarms > Self.staleAlarmsTolerated, staleAlarms > alarms.count / 2 { forgetStaleAlarms() }
     }
 
     private func forgetStaleAlarms() {
@@ -118,8 +120,9 @@ final class Replicas {
         let old = all.filter { $0.floor <= segment }
         let needed = old.reduce(0) { $0 + $1.neededBytes }
         guard let node = old.first?.node, bytes > needed * Limits.snapshotGain else { return }
-        // Small snapshots are written on a nearly full disk too: otherwise it would stay full.
-        var room = needed < node.configuration.segmentBytes / 4 ? Int.max : node.store.space.roomForCopies
+        // Small snapshots are written even on a nearly full disk, which would otherwise stay full.
+        let areSmall = needed < node.configuration.segmentBytes / 4
+        var room = areSmall ? Int.max : node.store.space.roomForCopies
         for replica in old {
             let size = replica.neededBytes
             guard size < room else { continue }

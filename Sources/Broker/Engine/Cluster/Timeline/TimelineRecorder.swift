@@ -86,7 +86,8 @@ package final class TimelineRecorder {
         }
     }
 
-    /// The mirrors of a queue led here have a publish of a channel. It is confirmed when this node's disk has it too.
+    /// The mirrors of a queue led here have stored a channel's publish. It is confirmed when this node's disk has it
+    /// too.
     func mirrored(_ queue: Queue, for channel: Channel) {
         // The publish of another node's client is recorded by that node.
         guard !channel.connection.isRelay else { return }
@@ -103,8 +104,8 @@ package final class TimelineRecorder {
         waiting.removeFirst(count)
     }
 
-    /// The leader of the metadata has changed; without a name there is none. Only the new leader records its election,
-    /// because the others may learn of it much later.
+    /// The leader of the metadata has changed. A nil `name` means that there is no leader. Only the new leader records
+    /// its election, because the others may learn of it much later.
     func metadataLeader(_ name: String?, isSelf: Bool, term: UInt64, at now: Instant) {
         if let name {
             guard leader?.name != name || leader?.term != term else { return }
@@ -123,8 +124,8 @@ package final class TimelineRecorder {
                 text: "of the metadata"))
     }
 
-    /// The leader of a quorum queue has changed; without a name there is none. `waiting` counts the publishes of this
-    /// node's clients that wait for the queue.
+    /// The leader of a quorum queue has changed. A nil `name` means that there is no leader. `waiting` counts the
+    /// publishes of this node's clients that wait for the queue.
     func queueLeader(
         of number: UInt64, _ name: String?, isSelf: Bool, term: UInt64, waiting: @autoclosure () -> Int, at now: Instant
     ) {
@@ -207,7 +208,7 @@ package struct TimelineReading: Sendable {
 }
 
 extension Instant {
-    /// Milliseconds, as a timeline has them.
+    /// The time in milliseconds, the unit of timelines.
     package var milliseconds: Double { Double(nanoseconds) / 1_000_000 }
 }
 

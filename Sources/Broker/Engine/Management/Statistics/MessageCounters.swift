@@ -1,6 +1,6 @@
 internal import WarrenManagementModel
 
-/// Message counts of a queue, a channel or a node since its beginning. Events that cannot happen there stay 0.
+/// Message counts of a queue, a channel or a node since it was created. Counters that do not apply to it stay 0.
 struct MessageCounters {
     var publish: UInt64 = 0
     var confirm: UInt64 = 0
@@ -104,12 +104,12 @@ struct QueueGrowth {
 /// Message counts of an exchange.
 struct ExchangeCounters {
     var publishIn: UInt64 = 0
-    /// Copies of them that went to queues.
+    /// Copies of those messages that were routed to queues.
     var publishOut: UInt64 = 0
 }
 
 /// Bytes received and sent on a connection.
-struct OctetCounters {
+struct ByteCounters {
     var received: UInt64 = 0
     var sent: UInt64 = 0
 }

@@ -127,7 +127,7 @@ extension Node {
         return queue.home.map { nodeName($0.node) } ?? configuration.name
     }
 
-    /// The name of a node by its number; this one's where there is no such node.
+    /// The name of a node by its number; this node's name if there is no such node.
     func nodeName(_ number: UInt32) -> String {
         guard let names = cluster?.configuration.names, names.indices.contains(Int(number) - 1) else {
             return configuration.name
@@ -209,14 +209,14 @@ extension Node {
         info.frameMax = Int(connection.frameMax)
         info.timeout = Int(connection.heartbeatSeconds)
         info.connectedAt = Int(clamping: (connection.connectedAt.nanoseconds &+ configuration.clockOffset) / 1_000_000)
-        info.received = connection.samples.measured(connection.octets.received, \.received)
-        info.sent = connection.samples.measured(connection.octets.sent, \.sent)
+        info.received = connection.samples.measured(connection.byteCounts.received, \.received)
+        info.sent = connection.samples.measured(connection.byteCounts.sent, \.sent)
         info.sendPending = connection.outbound.count > 0 ? 1 : 0
         info.clientProperties = connection.clientProperties.json
         return info
     }
 
-    /// A channel; `withConsumers` only if it is described alone.
+    /// Describes a channel. `withConsumers` is for a single channel's details, not for lists.
     func info(of channel: Channel, withConsumers: Bool) -> ChannelInfo {
         var info = ChannelInfo(name: channel.name)
         info.number = Int(channel.number)
@@ -247,8 +247,9 @@ extension ConsumerInfo {
     /// Fills in `active` and `activityStatus`, unless it is not known whether the consumer is active.
     mutating func describeActivity(_ isActive: Bool?, of queue: Queue) {
         active = isActive
-        activityStatus = isActive.map {
-            queue.settings.hasSingleActiveConsumer ? ($0 ? "single_active" : "waiting") : "up"
+        activityStatus = isActive.map { isActive in
+            guard queue.settings.hasSingleActiveConsumer else { return "up" }
+            return isActive ? "single_active" : "waiting"
         }
     }
 }

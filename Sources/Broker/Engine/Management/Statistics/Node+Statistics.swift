@@ -34,7 +34,7 @@ extension Node {
         let activity = activity
         if statistics.sample(counters, activity: activity, at: now) { watchStatistics() }
         for connection in sortedConnections {
-            connection.samples.record(connection.octets, at: now)
+            connection.samples.record(connection.byteCounts, at: now)
             for channel in connection.sortedChannels { channel.samples.record(channel.counters, at: now) }
         }
         for host in topology.sortedVirtualHosts {
@@ -55,7 +55,10 @@ extension Node {
     /// Whether this node counts the creation or the deletion of a queue. Every node of a cluster applies both, and
     /// applies them again when it starts.
     func countsChurn(of queue: Queue) -> Bool {
-        isServing && (queue.settings.isQuorum ? queue.settings.members.first ?? number == number : queue.isLocal)
+        guard isServing else { return false }
+        guard queue.settings.isQuorum else { return queue.isLocal }
+        let firstMember = queue.settings.members.first ?? number
+        return firstMember == number
     }
 
     /// Fills in the totals, with the counts of the channels and exchanges that are still there.

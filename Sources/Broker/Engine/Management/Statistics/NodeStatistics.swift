@@ -12,7 +12,7 @@ struct NodeStatistics {
     private var sampledActivity: UInt64 = 0
     private var quietSamples = 0
 
-    // For Prometheus. A message adds nothing here: channels and exchanges hand their counts over when they end.
+    // Totals for Prometheus. They are not updated per message. Channels and exchanges add their counts when they end.
     private var connectionsOpened = 0
     private var channelsOpened = 0
     private var queuesDeclared = 0

@@ -72,7 +72,7 @@ extension ClassicQueue {
     /// The deletion does not wait for messages that expire or exceed the length limit later, because a busy queue
     /// always has some. It also has a deadline, because clients may keep rejecting messages, the target may be stuck,
     /// or messages may be dead-lettered in a cycle.
-    func mustWait(toCarryOut request: Request, from origin: Origin) -> Bool {
+    func mustWait(toCarryOut request: NodeRequest, from origin: Origin) -> Bool {
         let deadline = node.now.advanced(milliseconds: Limits.deletionMilliseconds)
         let wait = deadLettering.deletion ?? (arrival: lastArrivalToDeadLetter, deadline: deadline)
         guard isDeadLettering(through: wait.arrival), node.now < wait.deadline, node.store.failure == nil else {

@@ -43,7 +43,7 @@ extension ClassicQueue {
     }
 
     /// See `Queue.carryOut`.
-    func carryOut(_ request: Request, from origin: Origin) throws(ProtocolException) -> Answer? {
+    func carryOut(_ request: NodeRequest, from origin: Origin) throws(ProtocolException) -> NodeAnswer? {
         switch request {
         case .declareQueue:
             touch()
@@ -72,7 +72,7 @@ extension ClassicQueue {
 
     private func subscribe(
         _ consume: BasicConsume, prefetch: Int, from origin: Origin
-    ) throws(ProtocolException) -> Answer {
+    ) throws(ProtocolException) -> NodeAnswer {
         guard case .channel(let reference) = origin, let channel = node.channel(reference) else { return .done }
         let mayBeExclusive = !rotation.isSingle && queue.consumers.isEmpty
         let isRefusedAsExclusive = consume.exclusive && !mayBeExclusive
@@ -82,7 +82,7 @@ extension ClassicQueue {
         return .consuming(Consumer(consume, channel: channel, queue: queue, prefetch: prefetch), queue)
     }
 
-    private func get(_ request: Request, from origin: Origin) throws(ProtocolException) -> Answer? {
+    private func get(_ request: NodeRequest, from origin: Origin) throws(ProtocolException) -> NodeAnswer? {
         touch()
         if let entry = popFirst() {
             // The answer counts the messages that are left.

@@ -221,7 +221,7 @@ extension Node {
     private struct RewrittenMessage {
         let key: [UInt8]
         let header: DeathHeader
-        let route: Route
+        let route: CachedRoute
         let queues: [Queue]
         let isPersistent: Bool
 

@@ -207,7 +207,7 @@ extension Node {
     /// Publishes a dead letter to those of its queues that have room for it, and calls `completed` with the queues that
     /// have confirmed it.
     fileprivate func offer(_ letter: Publish, completed: @escaping ([Queue]) -> Void) {
-        let route = Route(
+        let route = CachedRoute(
             key: letter.route.key, virtualHost: letter.route.virtualHost, exchange: letter.route.exchange,
             queues: letter.queues, dependsOnHeaders: false, version: topology.version, kind: .keptDeadLetter)
         // A publish gets one answer for all its queues. Only local queues can share a publish, because they accept or

@@ -5,7 +5,7 @@ internal import WarrenJournal
 extension QuorumQueue {
     // MARK: Requests
 
-    func carryOut(_ request: Request, from origin: Origin) throws(ProtocolException) -> Answer? {
+    func carryOut(_ request: NodeRequest, from origin: Origin) throws(ProtocolException) -> NodeAnswer? {
         switch request {
         case .declareQueue: askForCount(origin)
         case .purgeQueue:
@@ -48,7 +48,7 @@ extension QuorumQueue {
 
     private func attach(
         _ consume: BasicConsume, _ prefetch: Int, _ origin: Origin
-    ) throws(ProtocolException) -> Answer? {
+    ) throws(ProtocolException) -> NodeAnswer? {
         guard case .channel(let reference) = origin, let channel = openChannel(reference) else { return .done }
         guard channel.channelPrefetch == 0 else {
             throw .notImplemented(
@@ -78,7 +78,7 @@ extension QuorumQueue {
         }
     }
 
-    private func get(isAutomaticAck: Bool, _ origin: Origin) -> Answer? {
+    private func get(isAutomaticAck: Bool, _ origin: Origin) -> NodeAnswer? {
         switch origin {
         case .channel(let channel): guard openChannel(channel) != nil else { return .done }
         // Each request has a pseudo-consumer of its own, which ends after the answer.

@@ -4,7 +4,7 @@ internal import WarrenJournal
 /// The two ends of a relay on a channel: publishes that another node sends, and settlements that go to a home.
 extension Channel {
     /// The route and the key of a publish that another node has routed; nil if the bytes are malformed.
-    func relayRoute(_ payload: UnsafeRawBufferPointer) -> (route: Route, key: UnsafeRawBufferPointer)? {
+    func relayRoute(_ payload: UnsafeRawBufferPointer) -> (route: CachedRoute, key: UnsafeRawBufferPointer)? {
         guard let (key, ids, kind) = RelayPublish.decode(payload), let relays = node.cluster?.relays else {
             return nil
         }
@@ -14,7 +14,7 @@ extension Channel {
         // Deleted queues are left out. If another node leads a queue by now, the message is refused, or passed on with
         // its transaction.
         let queues = ids.compactMap { node.queue(id: $0) }.filter { !$0.isForReplies }
-        let route = Route(
+        let route = CachedRoute(
             key: Array(payload), virtualHost: connection.virtualHost, exchange: relays.exchange, queues: queues,
             dependsOnHeaders: false, version: node.topology.version, isRelayed: true,
             kind: kind, replies: ids.compactMap { ReplyAddress(node: node.number, id: $0) })

@@ -135,7 +135,7 @@ extension Relay {
         if channel.client == nil { close(channel) }
     }
 
-    private func answer(_ channel: RelayChannel, _ answer: Answer) {
+    private func answer(_ channel: RelayChannel, _ answer: NodeAnswer) {
         guard let question = channel.question else { return }
         channel.question = nil
         node.answer(question.origin, answer)

@@ -91,7 +91,7 @@ final class Relay {
     /// Opens a channel that belongs to no client, for one request of the control plane or for a `TransactionOutbox`.
     func openForControl() -> RelayChannel { open(preferring: 1, for: nil, lastEarlierTag: 0) }
 
-    /// The channel for messages that get no confirm; see `Publisher.notice`.
+    /// The channel for messages that get no confirm; see `PublishOrigin.notice`.
     func channelForNotices() -> RelayChannel {
         if let known = notices, channels[known.number] === known, !known.isClosing { return known }
         let channel = openForControl()

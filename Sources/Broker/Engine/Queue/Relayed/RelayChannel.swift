@@ -10,7 +10,7 @@ final class RelayChannel {
         let relayed: RelayedQueue
         let origin: Origin
         /// The request, if the next leader can carry it out too.
-        var request: Request?
+        var request: NodeRequest?
         /// The consumer that the request starts, if it starts one.
         var consumer: Consumer?
         /// The tag of the consumer that the request cancels, if it cancels one.

@@ -93,7 +93,7 @@ final class RelayedQueue {
         send(record, message, to: queues, on: inner, of: relay, kind: kind)
     }
 
-    /// Sends a message without asking for a confirm; see `Publisher.notice`.
+    /// Sends a message without asking for a confirm; see `PublishOrigin.notice`.
     func notify(_ record: RecordPosition, _ message: PublishedMessage, to queues: [Queue]) {
         guard let relay = relays?.relay(ofControlIn: queue.virtualHost.name, to: home),
             relay.channels.count < Limits.relayChannels
@@ -121,7 +121,7 @@ final class RelayedQueue {
     /// published. No other home is asked, because it may lack the message.
     func answerWhenPublished(_ request: UInt64) {
         guard let inner = publishing.take() else {
-            let failure = Answer.failed(downException)
+            let failure = NodeAnswer.failed(downException)
             return node.later(
                 .control { node in
                     node.answerControl(request, failure)
@@ -181,7 +181,7 @@ final class RelayedQueue {
 
     // MARK: Requests
 
-    func carryOut(_ request: Request, from origin: Origin) throws(ProtocolException) -> Answer? {
+    func carryOut(_ request: NodeRequest, from origin: Origin) throws(ProtocolException) -> NodeAnswer? {
         var client: Channel?
         if case .channel(let reference) = origin {
             client = node.channel(reference)
@@ -234,7 +234,7 @@ final class RelayedQueue {
     }
 
     /// Retries a request at the current leader, once this node has applied the metadata up to an index.
-    func askAgain(_ request: Request, from origin: Origin, after index: UInt64 = 0) {
+    func askAgain(_ request: NodeRequest, from origin: Origin, after index: UInt64 = 0) {
         // The home has deleted the queue. Another queue may have the name by now.
         if queue.isDeleted, case .deleteQueue = request { return node.answer(origin, .removed(messages: 0)) }
         // Nothing would resume a request that waits at a deleted queue, or at one that this node leads by now.
@@ -259,7 +259,7 @@ final class RelayedQueue {
     // MARK: Deletion
 
     /// The home has deleted the queue. The request is answered when the deletion is applied here too.
-    func hasBeenDeleted(_ answer: Answer, for origin: Origin) {
+    func hasBeenDeleted(_ answer: NodeAnswer, for origin: Origin) {
         if queue.isDeleted { node.answer(origin, answer) } else { queue.deletionsAwaited.append((origin, answer)) }
     }
 }

@@ -28,16 +28,16 @@ final class Exchange {
 
     /// Whether an auto-delete exchange has lost its last binding.
     var isAbandoned: Bool { settings.isAutoDelete && hadBinding && numbers.isEmpty }
-    /// Whether every virtual host has it from the beginning.
+    /// Whether this is one of the exchanges that every virtual host is created with.
     var isSystem: Bool { name.isEmpty || name.hasPrefix("amq.") }
     var bindingCount: Int { numbers.count }
     /// All bindings, oldest first.
     var bindings: [Binding] { order.compactMap { byNumber[$0] } }
-    /// Which of its vhost's policies counts for it; nil without any.
+    /// The policy that applies to this exchange, or nil if none does.
     func policy(of policies: Policies) -> Policy? { policyChoice.current(in: policies, for: name, .exchange) }
 
     /// The exchange for messages that match no binding (RabbitMQ, "Alternate Exchanges"): from the arguments, or else
-    /// from the policy. The default exchange has none, also where a policy matches it.
+    /// from the policy. The default exchange has none, even if a policy matches it.
     func alternate(under policies: Policies) -> String? {
         guard !name.isEmpty else { return nil }
         let argument = ExchangeArguments.alternate

@@ -25,7 +25,7 @@ extension FieldValue {
         }
     }
 
-    /// The value as an Erlang term (`~p`), for texts.
+    /// The value as an Erlang term (`~p`), for error messages.
     var erlangText: String {
         switch self {
         case .bytes(let bytes), .binary(let bytes):
@@ -62,7 +62,8 @@ extension FieldValue {
         }
     }
 
-    /// Whether a declaration repeats an argument: as for headers, except that 10.0 is not 10.
+    /// Whether a redeclaration has an equivalent argument. The comparison is the same as for headers, except that 10.0
+    /// is not 10.
     func isSameArgument(as other: FieldValue) -> Bool {
         isFloatingPoint == other.isFloatingPoint && isSameHeader(as: other)
     }

@@ -5,14 +5,15 @@ struct HeadersMatch {
     private let needsAll: Bool
     private let pairs: [FieldTable.Pair]
 
-    /// Reads checked arguments: without `x-match` all must match. Arguments whose names begin with `x-` count only for
-    /// `all-with-x` and `any-with-x`, and `x-match` itself never does.
+    /// Reads arguments that have passed `check`. Without `x-match`, all headers must match. Arguments whose names begin
+    /// with `x-` count only for `all-with-x` and `any-with-x`, and `x-match` itself never does.
     init(_ arguments: FieldTable) {
         let mode = arguments["x-match"]?.text ?? "all"
         needsAll = mode.hasPrefix("all")
-        let countsX = mode.hasSuffix("-with-x")
+        let includesXHeaders = mode.hasSuffix("-with-x")
         pairs = arguments.pairs.filter { pair in
-            pair.name != "x-match" && (countsX || !pair.name.hasPrefix("x-"))
+            guard pair.name != "x-match" else { return false }
+            return includesXHeaders || !pair.name.hasPrefix("x-")
         }
     }
 

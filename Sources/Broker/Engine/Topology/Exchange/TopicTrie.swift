@@ -1,5 +1,5 @@
-/// Bindings of a topic exchange in a tree of words: `*` stands for one word, `#` for any number of words, none
-/// included (AMQP 0-9-1 §3.1.3.3; RabbitMQ, "Topic Exchange").
+/// Bindings of a topic exchange in a tree of words: `*` stands for one word, `#` for zero or more words (AMQP 0-9-1
+/// §3.1.3.3; RabbitMQ, "Topic Exchange").
 ///
 /// A routing key walks the tree word by word. The branches reached after some words are cached as a state, with the
 /// states that each next word leads to. So a key takes one step per word once similar keys have come before.
@@ -22,10 +22,16 @@ final class TopicTrie {
             self.takesAll = takesAll
         }
 
-        var isBare: Bool { children.isEmpty && anyWord == nil && anyWords == nil && numbers.isEmpty }
+        var isUnused: Bool { children.isEmpty && anyWord == nil && anyWords == nil && numbers.isEmpty }
 
         subscript(word: Int) -> Branch? {
-            get { word == TopicTrie.star ? anyWord : word == TopicTrie.hash ? anyWords : children[word] }
+            get {
+                switch word {
+                case TopicTrie.star: anyWord
+                case TopicTrie.hash: anyWords
+                default: children[word]
+                }
+            }
             set {
                 switch word {
                 case TopicTrie.star: anyWord = newValue
@@ -54,12 +60,13 @@ final class TopicTrie {
     /// The numbers of the two wildcards.
     private static var star: Int { -1 }
     private static var hash: Int { -2 }
-    /// Most branches in all cached states. Beyond this the cache is emptied, because the number of states has no limit.
+    /// The maximum number of branches in all cached states. Beyond this the cache is emptied, because the number of
+    /// states has no limit.
     static let maxRemembered = 65_536
 
     private let root = Branch(id: 0)
     private var lastID = 0
-    /// The other words of all patterns, numbered from 1, and in how many places each is.
+    /// The literal words of all patterns. Each has a number, starting at 1, and a count of its uses.
     private var words: [ArraySlice<UInt8>: (number: Int, count: Int)] = [:]
     private var lastWord = 0
     /// By the ids of their branches, ascending.
@@ -103,7 +110,7 @@ final class TopicTrie {
             words[word] = known.count > 1 ? (known.number, known.count - 1) : nil
         }
         branch.numbers.remove(ascending: number)
-        while branch.isBare, let (parent, word) = path.popLast() {
+        while branch.isUnused, let (parent, word) = path.popLast() {
             parent[word] = nil
             branch = parent
         }
@@ -133,9 +140,9 @@ final class TopicTrie {
     }
 
     private func forgetStates() {
-        // `start` may be nil although there are states: a match that empties the cache goes on, and adds some.
+        // `start` may be nil although there are states: a match that empties the cache continues and adds new ones.
         guard !states.isEmpty else { return }
-        // States refer to each other in circles.
+        // Break the reference cycles between states.
         for state in states.values { state.next = [:] }  // order-free: each by itself
         states.removeAll()
         start = nil

@@ -22,7 +22,7 @@ enum Origin: Hashable {
     var control: UInt64? { if case .control(let number) = self { number } else { nil } }
 }
 
-/// Names one opening of a channel; a channel opened later under the same number is another one.
+/// Identifies a channel. A channel that is opened later with the same number has a different reference.
 struct ChannelReference: Hashable {
     let connection: ConnectionID
     let number: UInt16
@@ -30,7 +30,7 @@ struct ChannelReference: Hashable {
 }
 
 /// A request about the topology or a queue. It is answered in the same tick or a later one, never within the call.
-enum Request {
+enum NodeRequest {
     case declareExchange(name: String, type: String, settings: ExchangeFlags, passive: Bool)
     case deleteExchange(name: String, ifUnused: Bool)
     case declareQueue(name: String, settings: QueueDefinition, passive: Bool)
@@ -73,17 +73,18 @@ struct ExchangeFlags {
     var arguments = FieldTable()
 }
 
-enum Answer {
+/// The result of a `NodeRequest` or of a topology change.
+enum NodeAnswer {
     case done
     case declared(queue: String, messages: Int, consumers: Int)
     /// Messages that a purge or a deletion removed.
     case removed(messages: Int)
-    /// With its queue, because the consumer does not keep it alive.
+    /// The queue is included because the consumer does not keep it alive.
     case consuming(Consumer, Queue)
     case got(QueueEntry, Queue)
     case empty
-    /// Another node leads the queue by now, or it is about to be deleted. Only for clients of other nodes: their own
-    /// node asks again.
+    /// Another node now leads the queue, or the queue is about to be deleted. Only clients of other nodes get this
+    /// answer, and their own node then retries.
     case moved
     case failed(ProtocolException)
 }
