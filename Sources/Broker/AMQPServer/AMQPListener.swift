@@ -30,7 +30,7 @@ package struct ListenError: Error, Hashable, CustomStringConvertible, Sendable {
 }
 
 extension ListenError {
-    /// What NIO reports, in plain words.
+    /// Describes an error from NIO in plain words.
     package init(host: String, port: Int, _ error: any Error) {
         let code = (error as? IOError)?.errnoCode
         let reason =
@@ -46,10 +46,10 @@ extension ListenError {
 package struct AMQPSPort: Sendable {
     /// The port; 0 means any free one.
     package var number: Int
-    /// The certificate, and what is asked of clients.
+    /// The certificate, and the requirements for client certificates.
     package var tls: ServerTLS
 
-    /// Any free port unless told otherwise.
+    /// Creates the port's settings. By default, any free port is used.
     package init(_ number: Int = 0, tls: ServerTLS) {
         self.number = number
         self.tls = tls
@@ -61,12 +61,16 @@ package struct AMQPListener {
     let channel: any NIOCore.Channel
     let isEncrypted: Bool
 
-    /// Unsent bytes of one socket: above `high` its deliveries pause, below `low` they continue.
+    /// Limits on a socket's unsent bytes. Its deliveries pause above `high` and resume below `low`.
     static let writeWaterMark = ChannelOptions.Types.WriteBufferWaterMark(low: 262_144, high: 1_048_576)
-    /// Reads of one socket before other work of the loop has its turn.
+    /// How many times a socket is read before other work on the event loop gets its turn.
     static let readsPerTurn: UInt = 4
 
+    /// The most connections that may wait to be accepted.
+    private static let backlog: Int32 = 1024
+
     /// Opens a port; 0 means any free one.
+    /// - Throws: ``ListenError`` if the port cannot be opened.
     static func open(host: String, port: Int, tls: ServerTLS?, driver: NodeDriver) async throws -> AMQPListener {
         do {
             return AMQPListener(
@@ -82,7 +86,7 @@ package struct AMQPListener {
         any NIOCore.Channel
     > {
         ServerBootstrap(group: driver.eventLoop, childGroup: driver.eventLoop)
-            .serverChannelOption(.backlog, value: 1024)
+            .serverChannelOption(.backlog, value: backlog)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
             .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
             .childChannelOption(.maxMessagesPerRead, value: readsPerTurn)
@@ -92,10 +96,10 @@ package struct AMQPListener {
             .childChannelOption(.writeBufferWaterMark, value: writeWaterMark)
             .childChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    let isRoomy = try channel.pipeline.syncOperations.withUnsafeTransportIfAvailable(
+                    let hasSpareDescriptors = try channel.pipeline.syncOperations.withUnsafeTransportIfAvailable(
                         of: NIOBSDSocket.Handle.self, OpenFiles.hasRoom)
                     // Throwing here closes the socket.
-                    guard isRoomy ?? true else { throw ChannelError.ioOnClosedChannel }
+                    guard hasSpareDescriptors ?? true else { throw ChannelError.ioOnClosedChannel }
                     try tls?.encrypt(channel)
                     try channel.pipeline.syncOperations.addHandler(
                         ConnectionHandler(driver: driver, isEncrypted: tls != nil))

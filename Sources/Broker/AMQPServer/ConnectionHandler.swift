@@ -4,7 +4,7 @@ internal import WarrenEngine
 internal import WarrenPOSIX
 internal import WarrenServerTLS
 
-/// Moves one connection's bytes between its socket and the node; knows nothing of AMQP.
+/// Moves one connection's bytes between its socket and the node. It knows nothing about AMQP.
 final class ConnectionHandler: ChannelInboundHandler, Transport {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
@@ -12,7 +12,7 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
     /// Outbound bytes that a client may leave unread before the broker stops reading from it.
     static let maxUnreadBytes = 4 << 20
     /// How long a finished connection may take to send its last bytes.
-    private static let lastFlush = TimeAmount.seconds(5)
+    private static let lastFlushTimeout = TimeAmount.seconds(5)
 
     private let driver: NodeDriver
     private let isEncrypted: Bool
@@ -20,9 +20,9 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
     private var context: ChannelHandlerContext?
     /// Received bytes that the connection has not parsed: part of a frame, or everything while it does not want to
     /// read.
-    private var unused: ByteBuffer?
-    /// The connection left `unused` because it did not want to read. `isReading` does not tell this: the connection may
-    /// want to read again before `update` asks it.
+    private var unparsed: ByteBuffer?
+    /// Whether the connection left bytes in `unparsed` because it did not want to read. `isReading` cannot show this,
+    /// because the connection may want to read again before `update` asks it.
     private var hasStopped = false
     private var isReading = true
     private var isClosing = false
@@ -30,7 +30,7 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
     private var pacing = ReadPacing()
     /// Whether a pause of `pacing` is under way.
     private var isPausing = false
-    /// Whether the socket may have left something unsent. Asking it for all connections would take long.
+    /// Whether the socket may have unsent bytes. The flag saves asking every socket, which would be slow.
     private var mayHaveUnsent = false
 
     init(driver: NodeDriver, isEncrypted: Bool) {
@@ -40,7 +40,7 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
 
     func channelActive(context: ChannelHandlerContext) {
         self.context = context
-        // Before the TLS handshake, so that a crash of the node ends that too.
+        // Register before the TLS handshake, so that a crash of the node also ends a handshake in progress.
         driver.opened(self)
         if !isEncrypted { accept(tls: nil, context) }
     }
@@ -83,8 +83,8 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         var bytes = unwrapInboundIn(data)
-        if var kept = unused {
-            unused = nil
+        if var kept = unparsed {
+            unparsed = nil
             kept.writeBuffer(&bytes)
             bytes = kept
         }
@@ -99,7 +99,7 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
         // Copied, so that a part of a frame does not keep a whole receive buffer in memory.
         var rest = ByteBufferAllocator().buffer(capacity: bytes.readableBytes)
         rest.writeBuffer(&bytes)
-        unused = rest
+        unparsed = rest
         hasStopped = !connection.wantsReading
     }
 
@@ -152,7 +152,7 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
             if !hasLastDeadline {
                 hasLastDeadline = true
                 // Closes even if the client never reads the last bytes, or never hangs up.
-                context.eventLoop.scheduleTask(in: Self.lastFlush) { box.value.close(promise: nil) }
+                context.eventLoop.scheduleTask(in: Self.lastFlushTimeout) { box.value.close(promise: nil) }
             }
             isClosing = !connection.awaitsHangUp
             sendAll(connection, context)
@@ -199,15 +199,15 @@ final class ConnectionHandler: ChannelInboundHandler, Transport {
         }
         guard wanted, hasStopped else { return }
         hasStopped = false
-        guard unused != nil else { return }
+        guard unparsed != nil else { return }
         let loop = NIOLoopBound(self, eventLoop: context.eventLoop)
         context.eventLoop.execute { loop.value.consumeKept() }
     }
 
     /// Parses the kept bytes, unless `channelRead` has already done so together with newer ones.
     private func consumeKept() {
-        guard let kept = unused else { return }
-        unused = nil
+        guard let kept = unparsed else { return }
+        unparsed = nil
         consume(kept)
         driver.tick()
     }

@@ -11,7 +11,8 @@ package import WarrenJournal
 /// Any thread may call `perform`, `stop` and `awaitStorageFailure`; everything else belongs to the event loop.
 package final class NodeDriver: NodeLoop, @unchecked Sendable {
     let eventLoop: any EventLoop
-    /// Only touched on the loop. Kept after `stop`: connections call it until their sockets are closed.
+    /// Only used on the event loop. It is kept after `stop`, because connections call it until their sockets are
+    /// closed.
     package private(set) var node: Node?
     /// Whether the node has ended and accepts no more work; only touched on the loop.
     private(set) var hasEnded = false
@@ -32,9 +33,16 @@ package final class NodeDriver: NodeLoop, @unchecked Sendable {
 
     package init(eventLoop: any EventLoop) { self.eventLoop = eventLoop }
 
-    /// Creates the node on the loop and recovers it from its data directory, if it has one. `membership` makes it a
-    /// member of a cluster; `incarnation` grows with every start. `isJournalGone`: the directory once held a journal
-    /// and holds none now. Throws `StorageError` if the directory cannot be used or read.
+    /// Creates the node and recovers it from its data directory, if it has one. Call this on the event loop.
+    ///
+    /// - Parameters:
+    ///   - configuration: The node's settings.
+    ///   - data: The data directory, or nil to keep nothing on disk.
+    ///   - membership: Makes the node a member of a cluster. It receives the incarnation, which grows with every start.
+    ///   - isJournalGone: Whether the directory once held a journal and holds none now.
+    ///   - progress: Called while the journal is read.
+    /// - Returns: What was recovered, or nil without a data directory.
+    /// - Throws: `StorageError` if the directory cannot be used or read.
     package func start(
         _ configuration: NodeConfiguration, data: DataOptions?,
         membership: ((_ incarnation: UInt64) -> ClusterConfiguration)? = nil, isJournalGone: Bool = false,

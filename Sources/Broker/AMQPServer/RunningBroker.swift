@@ -4,7 +4,7 @@ package import WarrenEngine
 package import WarrenJournal
 internal import WarrenPOSIX
 
-/// A broker node running in this process: its loop, its AMQP port, its management endpoint.
+/// A broker node that runs in this process, with its event loop, AMQP ports and management endpoint.
 ///
 /// ```swift
 /// let broker = try await RunningBroker.start()

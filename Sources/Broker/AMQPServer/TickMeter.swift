@@ -1,10 +1,11 @@
 internal import Foundation
 internal import WarrenEngine
 
-/// Measures the longest tick. Time in which other programs had the processor does not count: on a busy machine a tick
-/// takes longer and does no more work.
+/// Measures the longest tick. Time in which other programs had the processor does not count, because on a busy machine
+/// a tick takes longer without doing more work.
 struct TickMeter {
-    /// In nanoseconds; nil until someone measures, because each tick then reads a file twice.
+    /// The longest tick in nanoseconds. It is nil until `start` is called, because measuring reads a file twice per
+    /// tick.
     private(set) var longest: UInt64?
     private var begun = (at: Instant(nanoseconds: 0), waited: UInt64(0))
 

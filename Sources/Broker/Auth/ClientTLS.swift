@@ -1,4 +1,4 @@
-/// What the TLS handshake has told about a client.
+/// What the TLS handshake revealed about a client.
 package struct ClientTLS: Hashable, Sendable {
     /// A client's certificate that a trusted authority has signed.
     package struct Certificate: Hashable, Sendable {
@@ -17,11 +17,11 @@ package struct ClientTLS: Hashable, Sendable {
         }
     }
 
-    /// The version of TLS in RabbitMQ's words: "tlsv1.2" or "tlsv1.3".
+    /// The version of TLS as RabbitMQ names it: "tlsv1.2" or "tlsv1.3".
     package var version: String
-    /// Nil if the client has shown none.
+    /// Nil if the client presented no certificate.
     package var certificate: Certificate?
-    /// The user that the certificate names; nil if the client cannot log in by a certificate.
+    /// The user that the certificate names; nil if the client cannot log in with a certificate.
     package var user: String?
 
     /// A client whose handshake is complete.

@@ -8,11 +8,11 @@ package struct FailedLogins: Sendable {
 
     /// The first delay, which doubles each time, and the longest, milliseconds. Even the longest ends before the login
     /// timeout closes the connection.
-    static let waits: ClosedRange<UInt64> = 100...5_000
+    static let delayMilliseconds: ClosedRange<UInt64> = 100...5_000
     /// Failures are forgotten after this time without another one, milliseconds.
-    static let memory: UInt64 = 60_000
-    /// Most pairs of name and address that are counted separately; the rest share one entry. Attackers choose the
-    /// names, so memory needs a limit.
+    static let memoryMilliseconds: UInt64 = 60_000
+    /// The maximum number of pairs of name and address that are counted separately; the rest share one entry. Attackers
+    /// choose the names, so memory needs a limit.
     static let maxEntries = 10_000
 
     /// The key is a hash of address and name, because names may be long.
@@ -28,11 +28,12 @@ package struct FailedLogins: Sendable {
         hasher.combine(address)
         var key = hasher.finalize()
         if entries[key] == nil, entries.count >= Self.maxEntries {
-            entries = entries.filter { $0.value.last + Self.memory > now }
+            entries = entries.filter { $0.value.last + Self.memoryMilliseconds > now }
             if entries.count >= Self.maxEntries { key = 0 }
         }
-        let before = entries[key].flatMap { $0.last + Self.memory > now ? $0.count : nil } ?? 0
-        entries[key] = Entry(count: before + 1, last: now)
-        return min(Self.waits.lowerBound << UInt64(min(before, 10)), Self.waits.upperBound)
+        let earlierFailures = entries[key].flatMap { $0.last + Self.memoryMilliseconds > now ? $0.count : nil } ?? 0
+        entries[key] = Entry(count: earlierFailures + 1, last: now)
+        return min(
+            Self.delayMilliseconds.lowerBound << UInt64(min(earlierFailures, 10)), Self.delayMilliseconds.upperBound)
     }
 }

@@ -3,7 +3,8 @@ internal import WarrenPOSIX
 /// The file descriptors of this process. A broker ends when its journal cannot open the next file, so connections leave
 /// some descriptors free.
 package enum OpenFiles {
-    /// As many as RabbitMQ asks for in production ("Networking and RabbitMQ": 65,536 for some 50,000 connections).
+    /// The limit that RabbitMQ recommends for production ("Networking and RabbitMQ": 65,536 for some 50,000
+    /// connections).
     private static let wanted: rlim_t = 65_536
 
     /// Raises the process's limit to what a busy broker needs, as far as the system allows. A higher limit stays.
@@ -27,24 +28,26 @@ package enum OpenFiles {
         return rlim_t(descriptor) < limit.rlim_cur - reserve(of: limit.rlim_cur)
     }
 
-    /// Most descriptors of the process, and how many of them connections may take; nil if the system does not say.
+    /// The process's limit on descriptors, and how many of them connections may take; nil if the system does not say.
     package static var maxCounts: (files: Int, sockets: Int)? {
         limits.map { (Int(clamping: $0.rlim_cur), Int(clamping: $0.rlim_cur - reserve(of: $0.rlim_cur))) }
     }
 
     /// How many descriptors are open; nil if the system does not list them. O(n).
     package static var count: Int? {
-        guard let folder = opendir("/dev/fd") else { return nil }
-        defer { closedir(folder) }
+        guard let directory = opendir("/dev/fd") else { return nil }
+        defer { closedir(directory) }
         var entries = 0
-        while readdir(folder) != nil { entries += 1 }
+        while readdir(directory) != nil { entries += 1 }
         // Without ".", ".." and the descriptor of this listing.
         return entries - 3
     }
 
-    /// How many descriptors connections leave free: some for each node of a cluster in this process, never more than
-    /// half.
-    static func reserve(of limit: rlim_t) -> rlim_t { min(max(128, limit / 16), limit / 2) }
+    /// How many descriptors connections must leave free. The reserve covers every node of a cluster in this process,
+    /// but is never more than half of the limit.
+    static func reserve(of limit: rlim_t) -> rlim_t { min(max(minReserve, limit / 16), limit / 2) }
+
+    private static let minReserve: rlim_t = 128
 
     private static var limits: rlimit? {
         var limit = rlimit()

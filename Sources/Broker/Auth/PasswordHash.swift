@@ -13,9 +13,9 @@ package struct PasswordHash: Hashable, Sendable {
     package enum Algorithm: String, Sendable, CaseIterable {
         /// The default.
         case sha256 = "rabbit_password_hashing_sha256"
-        /// For definitions from a RabbitMQ that was configured so.
+        /// For definitions from a RabbitMQ that is configured to use SHA-512.
         case sha512 = "rabbit_password_hashing_sha512"
-        /// For users that RabbitMQ made before 3.6.
+        /// For users that RabbitMQ created before 3.6.
         case md5 = "rabbit_password_hashing_md5"
 
         fileprivate func digest(of bytes: [UInt8]) -> [UInt8] {
@@ -25,13 +25,20 @@ package struct PasswordHash: Hashable, Sendable {
             case .sha512: warren_sha512(bytes, bytes.count, &digest)
             case .md5: warren_md5(bytes, bytes.count, &digest)
             }
-            return Array(digest.prefix(self == .md5 ? 16 : self == .sha256 ? 32 : 64))
+            return Array(digest.prefix(digestBytes))
+        }
+
+        private var digestBytes: Int {
+            switch self {
+            case .sha256: 32
+            case .sha512: 64
+            case .md5: 16
+            }
         }
     }
 
     private static let saltBytes = 4
 
-    /// The function that made it.
     package let algorithm: Algorithm
     private let bytes: [UInt8]
 
@@ -42,7 +49,7 @@ package struct PasswordHash: Hashable, Sendable {
         bytes = salt + algorithm.digest(of: salt + password.utf8)
     }
 
-    /// Reads a hash in base64; nil if it is no base64, or if the algorithm is unknown. An empty hash matches no
+    /// Reads a hash in base64; nil if it is not base64, or if the algorithm is unknown. An empty hash matches no
     /// password.
     package init?(base64 text: String, algorithm: String) {
         guard let algorithm = Algorithm(rawValue: algorithm), let data = Data(base64Encoded: text) else { return nil }
@@ -50,7 +57,7 @@ package struct PasswordHash: Hashable, Sendable {
         bytes = Array(data)
     }
 
-    /// The hash as definitions hold it.
+    /// The hash as it appears in exported definitions.
     package var base64: String { Data(bytes).base64EncodedString() }
 
     /// Whether a password is the one that was hashed; never for nil, which stands for an unknown user. The password is
@@ -60,6 +67,7 @@ package struct PasswordHash: Hashable, Sendable {
         let digest = (hash?.algorithm ?? .sha256).digest(of: Array(stored.prefix(saltBytes)) + password)
         let isWhole = stored.count == saltBytes + digest.count
         let expected = isWhole ? stored.dropFirst(saltBytes) : digest[...]
-        return zip(digest, expected).reduce(0) { $0 | ($1.0 ^ $1.1) } == 0 && isWhole
+        let differingBits = zip(digest, expected).reduce(0) { $0 | ($1.0 ^ $1.1) }
+        return differingBits == 0 && isWhole
     }
 }

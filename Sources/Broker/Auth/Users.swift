@@ -23,7 +23,7 @@ package struct Users: Sendable {
         if name != Self.guest || !hasGuest { fixed.append((name, PasswordHash(password: password))) }
     }
 
-    /// Whether a user may log in from there: guest only from this machine (RabbitMQ, "Access Control":
-    /// `loopback_users`).
+    /// Whether a user may log in from a client's address. The user guest may only log in from this machine (RabbitMQ,
+    /// "Access Control": `loopback_users`).
     package static func mayLogIn(_ name: String, isFromThisMachine: Bool) -> Bool { isFromThisMachine || name != guest }
 }

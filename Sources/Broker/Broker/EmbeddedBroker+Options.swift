@@ -24,10 +24,11 @@ extension EmbeddedBroker {
         public var memoryLimit = 1 << 30
         /// Whether a cluster accepts faults, from ``EmbeddedBroker/inject(_:)`` and on its management port.
         public var allowsFaults: Bool
-        /// Called on any thread with a message when a node of a cluster fails by itself, as when its disk does.
+        /// Called on any thread with a message when a node of a cluster fails without an injected fault, for example
+        /// because of a disk error.
         public var onNodeFailure: @Sendable (String) -> Void = { _ in }
 
-        /// The other options can be set afterwards.
+        /// Creates options for a single node or a cluster. The other options can be set afterwards.
         public init(nodes: Int = 1, allowsFaults: Bool = false) {
             self.nodes = nodes
             self.allowsFaults = allowsFaults

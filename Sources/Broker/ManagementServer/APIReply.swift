@@ -12,7 +12,7 @@ struct APIReply: Sendable {
     /// Whether the body is a page of a list, with its counts.
     var isPage = false
 
-    /// Done; there was nothing to create.
+    /// Success without a body, when nothing was created.
     static let done = APIReply(status: 204)
     static let created = APIReply(status: 201)
 
@@ -26,7 +26,7 @@ struct APIReply: Sendable {
                 status: status, headers: [.contentType: "application/json", .cacheControl: "no-cache"],
                 body: try JSONWriter.write(value))
         } catch {
-            // Only a number that JSON does not have can fail here, such as NaN, and no reply has one.
+            // Only a number that JSON cannot represent can fail here, such as NaN, and no reply has one.
             throw APIFailure(status: 500, error: "internal_error", reason: "the answer cannot be written")
         }
     }

@@ -15,16 +15,16 @@ struct APIRequest: Sendable {
     private let queryPairs: [(name: String, value: String)]
     /// The reason that a client is told when its connection is closed (`X-Reason`).
     let reason: String?
-    let client: Client
+    let client: APIClient
     var body: [UInt8]
-    /// Who sends it, once the password has been checked.
+    /// The user who sent the request. It is empty until the password has been checked.
     var user = ""
-    /// The parts of the path that its ``Route`` names.
+    /// The parts of the path that its ``APIRoute`` names.
     var parameters: [String: String] = [:]
 
     /// Reads a request line's target. Nil where the path is not below `/api` or `/metrics`, or is not percent-encoded
     /// UTF-8.
-    init?(target: String, reason: String? = nil, body: [UInt8] = [], client: Client = Client()) {
+    init?(target: String, reason: String? = nil, body: [UInt8] = [], client: APIClient = APIClient()) {
         let parts = target.split(separator: "?", maxSplits: 1, omittingEmptySubsequences: false)
         guard let path = parts.first, path.hasPrefix("/") else { return nil }
         var segments: [String] = []
@@ -34,7 +34,8 @@ struct APIRequest: Sendable {
         }
         // "/api/queues/" is "/api/queues".
         if segments.last == "" { segments.removeLast() }
-        guard segments.first == "metrics" || segments.first == "api" && segments.count > 1 else { return nil }
+        let isBelowAPI = segments.first == "api" && segments.count > 1
+        guard isBelowAPI || segments.first == "metrics" else { return nil }
         var pairs: [(name: String, value: String)] = []
         for pair in parts.dropFirst().first?.split(separator: "&") ?? [] {
             let sides = pair.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
@@ -66,11 +67,12 @@ struct APIRequest: Sendable {
         ObjectID(vhost: try parameter("vhost"), name: try parameter("name"))
     }
 
-    /// Most values in a body. Parsed JSON takes up to 40 times the memory of its text, and the largest arguments of a
-    /// queue have fewer.
+    /// The maximum number of JSON values in a body. Parsed JSON takes up to 40 times the memory of its text, and the
+    /// largest arguments of a queue have fewer.
     static let maxValues = 131_072
 
-    /// The body as JSON. Throws `not_json`, as RabbitMQ does, or the problem of a field.
+    /// The body as JSON.
+    /// - Throws: A 400 that names an invalid field or an exceeded limit, or else says `not_json`, as RabbitMQ does.
     func json<Value: Decodable>(_ type: Value.Type, maxValues: Int = maxValues) throws(APIFailure) -> Value {
         // The decoder also reads UTF-16 and UTF-32, which `JSONExtent` would measure wrongly. JSON in UTF-8 has no zeros.
         guard !body.contains(0) else { throw .bad("not_json") }

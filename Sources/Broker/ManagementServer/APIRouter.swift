@@ -5,12 +5,12 @@ internal import HummingbirdCore
 /// Hummingbird's router, with RabbitMQ's rules for names in paths and for methods.
 struct APIRouter: Sendable {
     static let methods: [HTTPRequest.Method] = [.get, .head, .put, .post, .delete, .options]
-    /// Begins a part that the router must take for a name. `quotedPlus` never writes this character.
+    /// The prefix for a path segment that the router must treat as a name. `quotedPlus` never writes this character.
     private static let nameMark = "~"
 
     private let responder: RouterResponder<APIContext>
 
-    init(_ routes: [Route]) {
+    init(_ routes: [APIRoute]) {
         let router = Router(context: APIContext.self)
         for (path, routes) in Dictionary(grouping: routes, by: \.path) {
             for method in Self.methods {
@@ -34,13 +34,15 @@ struct APIRouter: Sendable {
         var head = request.head
         head.path = Self.routedPath(context.source.request.path, head.method)
         let response = try await responder.respond(to: Request(head: head, body: request.body), context: context)
-        // Routes throw their refusals, so this one is the router's. RabbitMQ's has a body.
+        // Routes throw their errors, so this 404 comes from the router. It is replaced, because RabbitMQ's 404 has a
+        // body.
         guard response.status != .notFound else { throw APIFailure.notFound }
         return response
     }
 
-    /// The router skips an empty part: `DELETE /api/queues/%2F//contents` would delete the queue "contents". And it
-    /// takes a name for the fixed word of another route, if there is such a word. So these names are marked.
+    /// Returns the path for the router, with a mark before each name that the router would misread. It skips an empty
+    /// segment, so `DELETE /api/queues/%2F//contents` would delete the queue "contents". It also mistakes a name for
+    /// the fixed word of another route if the two are equal.
     private static func routedPath(_ path: [String], _ method: HTTPRequest.Method) -> String {
         let hasWordAsName =
             switch path.dropFirst().prefix(2) {
@@ -50,8 +52,10 @@ struct APIRouter: Sendable {
             case ["users", "without-permissions"]: method != .get && method != .head
             default: false
             }
-        return path.enumerated().map { place, part in
-            "/" + (part.isEmpty || hasWordAsName && place == 2 ? nameMark : "") + part.quotedPlus
+        return path.enumerated().map { index, part in
+            let looksLikeFixedWord = hasWordAsName && index == 2
+            let needsMark = part.isEmpty || looksLikeFixedWord
+            return "/" + (needsMark ? nameMark : "") + part.quotedPlus
         }.joined()
     }
 

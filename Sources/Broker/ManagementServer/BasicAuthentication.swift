@@ -11,7 +11,7 @@ internal import WarrenManagementModel
     internal import Foundation
 #endif
 
-/// Who may use the API: basic authentication (RFC 7617).
+/// Authenticates requests with HTTP basic authentication (RFC 7617).
 final class BasicAuthentication: RouterMiddleware {
     typealias Context = APIContext
 
@@ -30,10 +30,10 @@ final class BasicAuthentication: RouterMiddleware {
         return try await next(request, context)
     }
 
-    /// The user that the header names. Throws if the password is wrong, if the user may not log in from there, or has
-    /// no tag for the API. Each wrong password delays the answer longer.
+    /// The user that the header names. Throws if the password is wrong, if the user may not log in from the client's
+    /// address, or if the user has no management tag. Each wrong password delays the answer longer.
     private func account(
-        _ authorization: String?, from client: Client, at endpoint: any Authorizing
+        _ authorization: String?, from client: APIClient, at endpoint: any Authorizing
     ) async throws(APIFailure) -> Account {
         guard let authorization else { throw .unauthorized }
         let given = Self.credentials(authorization)

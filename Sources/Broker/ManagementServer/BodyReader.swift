@@ -9,17 +9,17 @@ struct BodyReader: RouterMiddleware {
     typealias Context = APIContext
 
     let bodies: RequestBodies
-    /// How long a body may take: it holds memory that other requests need.
-    let time: Duration
+    /// How long a body may take to arrive. It is limited, because the body holds memory that other requests need.
+    let timeout: Duration
     let authentication: BasicAuthentication
 
     func handle(
         _ request: Request, context: Context, next: (Request, Context) async throws -> Response
     ) async throws -> Response {
         var body: [UInt8] = []
-        defer { bodies.give(body.count) }
+        defer { bodies.release(body.count) }
         context.source.inviteBody()
-        let deadline = ContinuousClock.now + time
+        let deadline = ContinuousClock.now + timeout
         do {
             for try await piece in request.body {
                 try makeRoom(for: piece.readableBytes, after: body.count, until: deadline)
@@ -33,7 +33,7 @@ struct BodyReader: RouterMiddleware {
         }
         var context = context
         context.source.request.body = body
-        // The user may have been changed or deleted while the body came.
+        // The user may have been changed or deleted while the body was arriving.
         return try await authentication.handle(request, context: context, next: next)
     }
 

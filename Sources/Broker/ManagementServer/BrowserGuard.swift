@@ -9,7 +9,7 @@ struct BrowserGuard: RouterMiddleware {
 
     /// The names of this machine, in lower case.
     private let hosts: Set<String>
-    /// False for a port that changes nothing.
+    /// Whether the `Origin` header is checked. A read-only port does not need that.
     private let checksOrigin: Bool
 
     /// `hosts` are names of this machine besides "localhost" and its own.
@@ -40,7 +40,7 @@ struct BrowserGuard: RouterMiddleware {
                 status: 403, error: "not_allowed",
                 reason: "a request with an Origin header needs 'Content-Type: application/json'")
         }
-        // A web site can let its own host name point to this machine (DNS rebinding), but not an address.
+        // A website can point its own host name at this machine (DNS rebinding). It cannot do that with an IP address.
         guard let authority, let host = Self.host(in: authority), !hosts.contains(host), !Self.isAddress(host) else {
             return nil
         }

@@ -50,7 +50,7 @@ package final class ClusterManagement: Sendable {
     ) async throws -> ClusterManagement {
         let management = ClusterManagement(nodes, settings, trouble)
         do {
-            for place in nodes.indices { try await management.open(place) }
+            for index in nodes.indices { try await management.open(index) }
         } catch {
             await management.stop()
             throw error
@@ -63,41 +63,41 @@ package final class ClusterManagement: Sendable {
     }
 
     /// "HOST:PORT" of each node for HTTP, open or not.
-    package var addresses: [String] { places(encrypted: false).map(address) }
-    /// Likewise for HTTPS.
-    package var encryptedAddresses: [String] { places(encrypted: true).map(address) }
+    package var addresses: [String] { portIndices(encrypted: false).map(address) }
+    /// "HOST:PORT" of each node for HTTPS, open or not.
+    package var encryptedAddresses: [String] { portIndices(encrypted: true).map(address) }
 
-    private func address(_ place: Int) -> String { "\(nodes[place].host):\(nodes[place].port)" }
+    private func address(_ index: Int) -> String { "\(nodes[index].host):\(nodes[index].port)" }
 
-    /// The places of the ports of one kind, node by node.
-    private func places(encrypted: Bool) -> [Int] { nodes.indices.filter { nodes[$0].isEncrypted == encrypted } }
+    /// The indices in `nodes` of the plain or the encrypted ports.
+    private func portIndices(encrypted: Bool) -> [Int] { nodes.indices.filter { nodes[$0].isEncrypted == encrypted } }
 
-    private func open(_ place: Int) async throws {
-        guard listeners.withLock({ $0[place] }) == nil else { return }
-        let node = nodes[place]
+    private func open(_ index: Int) async throws {
+        guard listeners.withLock({ $0[index] }) == nil else { return }
+        let node = nodes[index]
         let listener = try await ManagementListener.start(
             node.endpoint, host: node.host, port: node.port, isEncrypted: node.isEncrypted, settings: settings)
-        listeners.withLock { $0[place] = listener }
+        listeners.withLock { $0[index] = listener }
     }
 
-    private func close(_ place: Int) async {
+    private func close(_ index: Int) async {
         let listener = listeners.withLock { listeners in
-            defer { listeners[place] = nil }
-            return listeners[place]
+            defer { listeners[index] = nil }
+            return listeners[index]
         }
         await listener?.stop()
     }
 
     private func follow(_ node: Int, isAlive: Bool) async {
-        for places in [places(encrypted: false), places(encrypted: true)] where places.indices.contains(node) {
-            await settle(places[node], isAlive: isAlive)
+        for ports in [portIndices(encrypted: false), portIndices(encrypted: true)] where ports.indices.contains(node) {
+            await updatePort(ports[node], isAlive: isAlive)
         }
     }
 
-    private func settle(_ place: Int, isAlive: Bool) async {
-        guard isAlive else { return await close(place) }
+    private func updatePort(_ index: Int, isAlive: Bool) async {
+        guard isAlive else { return await close(index) }
         do {
-            try await open(place)
+            try await open(index)
         } catch {
             trouble("\(error)")
         }
@@ -107,6 +107,6 @@ package final class ClusterManagement: Sendable {
     package func stop() async {
         following.withLock { $0 }?.cancel()
         await following.withLock { $0 }?.value
-        for place in nodes.indices { await close(place) }
+        for index in nodes.indices { await close(index) }
     }
 }

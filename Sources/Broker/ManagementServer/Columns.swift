@@ -2,7 +2,7 @@ internal import HTTPTypes
 
 /// The fields that a query asks for: `columns=name,message_stats.publish`. Names of missing fields are ignored.
 struct Columns {
-    /// Most names in the path of one column.
+    /// The maximum number of names in the path of one column.
     private static let maxDepth = 16
 
     /// Whether the whole value is asked for; otherwise `parts` names some of its fields.
@@ -59,7 +59,7 @@ extension APIReply {
     func shaped(by query: [String: String]) throws(APIFailure) -> APIReply {
         guard status == 200, headers[.contentType] == "application/json" else { return self }
         var reply = self
-        if let order = ListOrder(query), let items = WrittenJSON(bytes: body[...]).items {
+        if let order = RequestedOrder(query), let items = WrittenJSON(bytes: body[...]).items {
             reply.body = []
             reply.body.append(order.positions(of: items), in: "[", "]") { $1 += items[$0].bytes }
         }
@@ -78,8 +78,8 @@ extension [UInt8] {
         _ parts: [Part], in start: Unicode.Scalar, _ end: Unicode.Scalar, _ write: (Part, inout [UInt8]) -> Void
     ) {
         append(UInt8(ascii: start))
-        for (place, part) in parts.enumerated() {
-            if place > 0 { append(UInt8(ascii: ",")) }
+        for (index, part) in parts.enumerated() {
+            if index > 0 { append(UInt8(ascii: ",")) }
             write(part, &self)
         }
         append(UInt8(ascii: end))

@@ -3,7 +3,7 @@ internal import NIOHTTP1
 
 /// Closes a connection that has been without traffic for too long, and one whose listener stops.
 ///
-/// An `IdleStateHandler` behind the decoder reports each period of silence. So headers count as traffic only when they
+/// An `IdleStateHandler` after the decoder reports each period of silence. So headers count as traffic only when they
 /// are complete, and a client cannot hold a connection by sending them slowly. A client that waits for an answer gets
 /// two periods. After that the answer has long been written, and the client is not reading it.
 final class ConnectionGuard: ChannelDuplexHandler {
@@ -14,7 +14,7 @@ final class ConnectionGuard: ChannelDuplexHandler {
     /// How long a request may go on after the listener has stopped.
     static let stopDelay = TimeAmount.seconds(5)
 
-    /// Told the address of a client that does not speak HTTP, and the reason.
+    /// Called with the address of a client that does not speak HTTP, and with the reason for closing.
     private let closed: (_ address: String, _ reason: String) -> Void
     /// Requests whose headers have arrived and whose answer is not written yet.
     private var unanswered = 0
@@ -56,7 +56,7 @@ final class ConnectionGuard: ChannelDuplexHandler {
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
         if error as? HTTPParserError == .invalidMethod, !isDraining {
-            closed(Client(context.channel).address, "it does not speak HTTP. A client with TLS needs the HTTPS port")
+            closed(APIClient(context.channel).address, "it does not speak HTTP. A client with TLS needs the HTTPS port")
         }
         context.fireErrorCaught(error)
     }
@@ -75,7 +75,7 @@ final class ConnectionGuard: ChannelDuplexHandler {
         guard mode == .output else { return context.close(mode: mode, promise: promise) }
         isDraining = true
         context.read()
-        // If the client has closed its half, SwiftNIO makes a full close of this one.
+        // If the client has closed its half, SwiftNIO turns this half-close into a full close.
         closeWhenSent(context, mode: mode, promise: promise)
     }
 

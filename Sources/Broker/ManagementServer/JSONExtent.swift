@@ -12,14 +12,14 @@ struct JSONExtent {
     /// Measures UTF-8, which need not be valid JSON.
     init(_ text: some Sequence<UInt8>) {
         var open = 0
-        var isText = false
+        var isInString = false
         var isEscaped = false
         for byte in text {
             switch byte {
             case _ where isEscaped: isEscaped = false
-            case UInt8(ascii: "\\"): isEscaped = isText
-            case UInt8(ascii: "\""): isText.toggle()
-            case _ where isText: break
+            case UInt8(ascii: "\\"): isEscaped = isInString
+            case UInt8(ascii: "\""): isInString.toggle()
+            case _ where isInString: break
             case UInt8(ascii: ","): values += 1
             case UInt8(ascii: "["), UInt8(ascii: "{"):
                 values += 1

@@ -3,7 +3,7 @@
 ///
 /// Containers do not say when they end. An open object or array is closed when the encoder around it continues.
 struct JSONWriter: Encoder {
-    /// The JSON of a value. Throws for a number that JSON does not have, such as NaN.
+    /// The JSON of a value. Throws for a number that JSON cannot represent, such as NaN.
     static func write(_ value: some Encodable) throws -> [UInt8] {
         let text = JSONText()
         try value.encode(to: JSONWriter(text: text, level: 0))
@@ -33,7 +33,7 @@ struct JSONWriter: Encoder {
 
 /// The JSON text written so far.
 private final class JSONText {
-    // Unchecked: the checks took a third of the time of a long list.
+    // Exclusivity checks are off, because they took a third of the time for a long list.
     @exclusivity(unchecked) var bytes: [UInt8] = []
     /// For each open object or array, the character that closes it, and whether it has items.
     @exclusivity(unchecked) private var open: [(end: UInt8, hasItems: Bool)] = []

@@ -10,9 +10,10 @@ final class LastInjector: Sendable {
 
     func note(_ account: Account?) { last.withLock { $0 = account } }
 
-    /// The account from the endpoint, or else that user's for a client on this machine. Nil if there is no such user.
+    /// Looks up an account at the endpoint. If the endpoint fails and the client is on this machine, the last
+    /// injector's account is used instead. Returns nil if there is no such user.
     func account(
-        of name: String, at endpoint: any Authorizing, for client: Client
+        of name: String, at endpoint: any Authorizing, for client: APIClient
     ) async throws(EndpointError) -> Account? {
         do {
             return try await endpoint.account(of: name)

@@ -1,6 +1,6 @@
 internal import WarrenManagementModel
 
-/// A boolean of a request's body. `rabbitmqadmin` writes it as a text: `"durable": "true"`.
+/// A boolean of a request's body. `rabbitmqadmin` writes it as a string: `"durable": "true"`.
 struct LenientBool: Decodable {
     let value: Bool
 
@@ -13,7 +13,7 @@ struct LenientBool: Decodable {
     }
 }
 
-/// A whole number of a request's body. It may be written as a text, `"count": "1"`; a fraction is cut off.
+/// A whole number of a request's body. It may be written as a string, `"count": "1"`; a fraction is cut off.
 struct LenientInt: Decodable {
     let value: Int
 

@@ -29,7 +29,8 @@ extension ManagementAPI {
 
     private static let daysPerUnit: [String: Double] = ["days": 1, "weeks": 7, "months": 365 / 12, "years": 365]
 
-    /// 503 if a certificate in use ends within the time. A renewed file counts once it was reloaded.
+    /// Answers 503 if a certificate in use expires within the requested time. A renewed file counts only after it has
+    /// been reloaded.
     func checkCertificates(_ request: APIRequest) async throws -> APIReply {
         guard let count = Int(try request.parameter("within")) else {
             throw APIFailure.bad("Invalid expiration value.")
@@ -38,11 +39,11 @@ extension ManagementAPI {
             throw APIFailure.bad("Time unit not recognised. Supported units: days, weeks, months, years.")
         }
         let limit = Date().timeIntervalSince1970 + Double(count) * days * 86_400
-        func ending(_ ends: [Int]) -> [String] { ends.filter { Double($0) < limit }.map(Self.time) }
+        func expiring(_ ends: [Int]) -> [String] { ends.filter { Double($0) < limit }.map(Self.time) }
         guard let tls else { return try .json(CertificateCheck(status: "ok")) }
         let expiry = tls.expiry
-        let certificates = ending(expiry.certificates)
-        let authorities = ending(expiry.authorities)
+        let certificates = expiring(expiry.certificates)
+        let authorities = expiring(expiry.authorities)
         if certificates.isEmpty, authorities.isEmpty { return try .json(CertificateCheck(status: "ok")) }
         let overview = try await overviewWithListeners()
         let expired = overview.listeners

@@ -9,7 +9,8 @@ internal import WarrenManagementModel
 
 /// `/api/exchanges` and `/api/bindings`.
 extension ManagementAPI {
-    /// The exchange that a path names. The default exchange's empty name cannot stand in a path.
+    /// The exchange that a path names. The default exchange is called "amq.default" there, because a path cannot
+    /// contain its empty name.
     private func id(_ request: APIRequest) throws -> ObjectID {
         var id = try request.object()
         if id.name == "amq.default" { id.name = "" }
@@ -53,7 +54,7 @@ extension ManagementAPI {
         return isKnown ? .done : .created
     }
 
-    /// An exchange of the broker's own, such as "amq.topic", may be declared again as it is.
+    /// A built-in exchange, such as "amq.topic", may be redeclared with the same settings.
     private func redeclare(builtIn id: ObjectID, _ settings: ExchangeSettings) async throws -> APIReply {
         let exchanges = try await all(endpoint.exchanges, vhost: id.vhost)
         guard !id.name.isEmpty, let known = exchanges.first(where: { $0.name.exact == id.name.exact }) else {
@@ -153,9 +154,11 @@ extension ManagementAPI {
     }
 
     func bind(_ request: APIRequest) async throws -> APIReply {
-        let (source, destination) = try (request.parameter("source"), destination(request))
+        let source = try request.parameter("source")
+        let destination = try self.destination(request)
         let body = try request.json(BindBody.self)
-        if source == "amq.default" || !destination.isQueue && destination.id.name == "amq.default" {
+        let isToDefaultExchange = !destination.isQueue && destination.id.name == "amq.default"
+        if source == "amq.default" || isToDefaultExchange {
             throw APIFailure.reservedName
         }
         let binding = BindingInfo(
@@ -164,9 +167,9 @@ extension ManagementAPI {
             arguments: body.arguments?.value ?? [:])
         try await endpoint.bind(binding)
         // Relative to the request's path. Terraform's provider reads the `properties_key` from it.
-        let place = [binding.destination, binding.named.propertiesKey ?? "~"]
+        let location = [binding.destination, binding.named.propertiesKey ?? "~"]
             .map { $0.quotedPlus.replacing("+", with: "%20").replacing("%7E", with: "~") }
-        return APIReply(status: 201, headers: [.location: place.joined(separator: "/")])
+        return APIReply(status: 201, headers: [.location: location.joined(separator: "/")])
     }
 
     /// The destination that the path names: "q" is a queue, "e" an exchange.
@@ -191,7 +194,7 @@ extension ManagementAPI {
     /// The binding that the path names by its `properties_key`. That key is percent-encoded itself, and clients encode
     /// it once more or not at all: "a.%252A", "a.%2A" and "a.*" name the same binding.
     private func find(_ request: APIRequest) async throws -> BindingInfo {
-        // Bytes: texts that only look alike are equal in Swift, and are two bindings.
+        // Compare bytes. Swift treats canonically equivalent strings as equal, but they name different bindings.
         func decoded(_ key: String) -> [[UInt8]?] {
             key.split(separator: "~", omittingEmptySubsequences: false).map { part in
                 String(part).replacingPlus.percentDecoded.map { Array($0.utf8) }
@@ -230,6 +233,7 @@ extension BindingInfo {
         if arguments.isEmpty {
             named.propertiesKey = routingKey.isEmpty ? "~" : routingKey.quotedPlus
         } else {
+            // The 64-bit FNV-1a hash.
             var hash: UInt64 = 0xCBF2_9CE4_8422_2325
             for byte in JSONValue.object(arguments).description.utf8 { hash = (hash ^ UInt64(byte)) &* 0x100_0000_01B3 }
             named.propertiesKey = routingKey.quotedPlus + "~" + String(hash, radix: 36)

@@ -51,7 +51,7 @@ extension ManagementAPI {
         }
     }
 
-    /// Other names that RabbitMQ takes for the protocols that Warren has.
+    /// Other names that RabbitMQ accepts for the protocols that Warren has.
     private static let protocolNames = [
         "amqp091": "amqp", "amqp0.9.1": "amqp", "amqp0-9-1": "amqp", "amqp0_9_1": "amqp", "amqps": "amqp/ssl",
         "http1": "http", "http1.1": "http", "http_api": "http", "management": "http",
@@ -126,7 +126,8 @@ extension ManagementAPI {
             "There are quorum queues that would lose their quorum if the target node is shut down"
         ) { queue, own, running in
             guard let members = queue.members, members.contains(own) else { return false }
-            return (queue.online ?? []).count { $0 != own && running.contains($0) } <= members.count / 2
+            let remaining = (queue.online ?? []).count { $0 != own && running.contains($0) }
+            return remaining <= members.count / 2
         }
     }
 
@@ -142,13 +143,13 @@ extension ManagementAPI {
     }
 
     private func checkBeforeStop(
-        _ reason: String, _ suffers: (QueueInfo, _ own: String, _ running: [String]) -> Bool
+        _ reason: String, _ isAtRisk: (QueueInfo, _ own: String, _ running: [String]) -> Bool
     ) async throws -> APIReply {
         try await check { own in
             let nodes = try await endpoint.nodes()
             guard nodes.count > 1 else { return .ok(["reason": "single node cluster"]) }
             let running = nodes.filter { $0.running == true }.map(\.name)
-            let queues = try await unrestricted.allQueues(vhost: nil).filter { suffers($0, own.name, running) }
+            let queues = try await unrestricted.allQueues(vhost: nil).filter { isAtRisk($0, own.name, running) }
             return .queues(queues, reason, for: account)
         }
     }
@@ -158,12 +159,12 @@ extension ManagementAPI {
     func checkQuorumLeaders(_ request: APIRequest) async throws -> APIReply {
         let pattern = try request.parameters["pattern"].map { try NameExpression($0) }
         return try await check { _ in
-            let without = try await unrestricted.allQueues(vhost: try await vhostAsked(request)).filter { queue in
+            let leaderless = try await unrestricted.allQueues(vhost: try await vhostAsked(request)).filter { queue in
                 guard let members = queue.members, let online = queue.online else { return false }
                 return !online.contains { $0 == queue.leader } || online.count <= members.count / 2
             }
             return .queues(
-                try pattern?.filter(without, name: \.name) ?? without,
+                try pattern?.filter(leaderless, name: \.name) ?? leaderless,
                 "Detected quorum queues without an elected leader", for: account)
         }
     }
@@ -208,7 +209,7 @@ private struct Verdict {
         return alarms.isEmpty ? .ok() : .failed(reason, ["alarms": .array(alarms)])
     }
 
-    /// Failed if there is a queue. Names only those of virtual hosts that the user sees.
+    /// Fails unless `queues` is empty. It names only the queues in virtual hosts that the user can see.
     static func queues(_ queues: [QueueInfo], _ reason: String, for account: Account?) -> Verdict {
         let named = queues.filter { account?.sees(vhost: $0.vhost) ?? true }.map { queue -> JSONValue in
             [

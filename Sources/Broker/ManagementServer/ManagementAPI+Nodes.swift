@@ -17,8 +17,8 @@ extension ManagementAPI {
         try .json(ServedNode(node: withProcess([try await node(named: try request.parameter("name"))])[0]))
     }
 
-    /// Only the total: the parts that RabbitMQ names are Erlang's. A node that is down has no figure, but still gets 200,
-    /// because Telegraf would otherwise not record that it is down.
+    /// Reports only the total, because RabbitMQ's breakdown is specific to Erlang. A node that is down has no figure,
+    /// but still gets 200, because Telegraf would otherwise not record that it is down.
     func memory(_ request: APIRequest) async throws -> APIReply {
         let used = try await node(named: try request.parameter("name")).memUsed
         return try .json(used.map { ["memory": ["total": ["allocated": $0]]] } ?? [:])
@@ -28,8 +28,10 @@ extension ManagementAPI {
     /// answering node on the same host.
     func node(named name: String) async throws -> NodeInfo {
         let isAlias = name == "rabbit" + endpoint.address.drop { $0 != "@" }
-        return try await endpoint.nodes().first { $0.name == name || isAlias && $0.name == endpoint.address }
-            .orNotFound()
+        return try await endpoint.nodes().first { node in
+            let matchesAlias = isAlias && node.name == endpoint.address
+            return node.name == name || matchesAlias
+        }.orNotFound()
     }
 
     /// The endpoint's own node. Throws 404 if it is in another process.
@@ -39,13 +41,13 @@ extension ManagementAPI {
     func withProcess(_ nodes: [NodeInfo]) -> [NodeInfo] {
         guard endpoint is any NodeInspecting else { return nodes }
         let open = OpenFiles.count
-        let most = OpenFiles.maxCounts
+        let limits = OpenFiles.maxCounts
         return nodes.map { node in
             guard node.running == true else { return node }
             var node = node
             node.fdUsed = open
-            node.fdTotal = most?.files
-            node.socketsTotal = most?.sockets
+            node.fdTotal = limits?.files
+            node.socketsTotal = limits?.sockets
             node.processors = ProcessInfo.processInfo.activeProcessorCount
             node.processID = String(ProcessInfo.processInfo.processIdentifier)
             return node
@@ -85,8 +87,8 @@ extension ManagementAPI {
     func emptyList(_ request: APIRequest) async throws -> APIReply { try .json([JSONValue]()) }
 }
 
-/// A node with the fields without which `rabbitmqadmin` 2 refuses the whole list.
-/// `docs/broker/api.md` names the constants.
+/// A node as the API serves it, with extra fields that `rabbitmqadmin` 2 requires. `docs/broker/api.md` lists their
+/// constant values.
 private struct ServedNode: Encodable {
     let node: NodeInfo
 

@@ -58,7 +58,7 @@ extension ManagementAPI {
             problems.append("apply-to should be binary, actually was \(target.erlangTerm)")
         }
         if let priority = body["priority"], priority.integerValue == nil {
-            // RabbitMQ takes fractions too.
+            // Unlike Warren, RabbitMQ also accepts a fractional priority.
             problems.append("priority should be a number, actually was \(priority.erlangTerm)")
         }
         if !problems.isEmpty {

@@ -92,10 +92,10 @@ extension ManagementAPI {
         return .done
     }
 
-    /// Whether `look` finds its object.
-    func exists(_ look: () async throws -> some Any) async throws -> Bool {
+    /// Whether `lookUp` finds its object.
+    func exists(_ lookUp: () async throws -> some Any) async throws -> Bool {
         do {
-            _ = try await look()
+            _ = try await lookUp()
             return true
         } catch EndpointError.notFound {
             return false
@@ -133,7 +133,8 @@ extension ManagementAPI {
             exchange = message.exchange
             routingKey = message.routingKey
             messageCount = message.messagesLeft ?? 0
-            // RabbitMQ writes no properties as a list, and `rabbitmqadmin get` has a column for them only then.
+            // RabbitMQ writes empty properties as an empty list, and `rabbitmqadmin get` shows their column only in
+            // that form.
             properties = message.properties.isEmpty ? [] : .object(message.properties)
             if asText, let text = String(validating: message.payload, as: UTF8.self) {
                 payload = text

@@ -40,7 +40,7 @@ extension ManagementAPI {
         }
         vhost.defaultQueueType = vhost.defaultQueueType ?? known?.defaultQueueType
         var settings = [Setting.vhost(vhost)]
-        // The user who makes a vhost may do everything in it, as in RabbitMQ.
+        // The user who creates a vhost may do everything in it, as in RabbitMQ.
         if known == nil { settings.append(.permission(PermissionInfo(user: request.user, vhost: vhost.name))) }
         if tracing == true { settings.append(.tracing(vhost: vhost.name)) }
         try await endpoint.set(settings)
@@ -65,7 +65,8 @@ extension ManagementAPI {
     }
 
     func setLimit(_ request: APIRequest) async throws -> APIReply {
-        let (name, value) = try (request.parameter("name"), request.fields(["value"])[0])
+        let name = try request.parameter("name")
+        let value = try request.fields(["value"])[0]
         let vhost = request.parameters["vhost"]
         guard let number = value.integerValue else {
             let problem = LimitInfo.noNumber(name, value)
@@ -123,8 +124,10 @@ extension ManagementAPI {
         return try await endpoint.settings(
             [.vhostLimit, .operatorPolicy], vhost: request.parameters["vhost"], name: nil
         )
-        .parameters.filter {
-            (component == nil || $0.component == component) && (name == nil || $0.name.exact == name.exact)
+        .parameters.filter { parameter in
+            let matchesComponent = component == nil || parameter.component == component
+            let matchesName = name == nil || parameter.name.exact == name.exact
+            return matchesComponent && matchesName
         }
     }
 
@@ -181,7 +184,8 @@ extension ManagementAPI {
 
     // MARK: Definitions
 
-    /// Most values in definitions: about 150,000 queues with a binding each.
+    /// The maximum number of JSON values in imported definitions. That is enough for about 150,000 queues with a
+    /// binding each.
     private static let maxDefinitionValues = 2_000_000
 
     func definitions(_ request: APIRequest) async throws -> APIReply {

@@ -53,7 +53,7 @@ extension ManagementAPI {
         }
     }
 
-    /// Without a password and a hash the user has no password afterwards, as in RabbitMQ.
+    /// If the body has neither a password nor a hash, the user's password is cleared, as in RabbitMQ.
     func setUser(_ request: APIRequest) async throws -> APIReply {
         let name = try request.parameter("user")
         let body = try request.json(UserBody.self)
@@ -105,7 +105,8 @@ extension ManagementAPI {
     }
 
     func setPermission(_ request: APIRequest) async throws -> APIReply {
-        let (id, texts) = try (id(.permission, request), request.texts("configure", "write", "read"))
+        let id = try self.id(.permission, request)
+        let texts = try request.texts("configure", "write", "read")
         return try await grant(
             .permission(
                 PermissionInfo(user: id.name, vhost: id.vhost, configure: texts[0], write: texts[1], read: texts[2])))
@@ -117,7 +118,7 @@ extension ManagementAPI {
         try .json(try await settings(.topicPermission, of: request).topicPermissions)
     }
 
-    /// Those of one user in one vhost, perhaps for one exchange; 404 if there is none.
+    /// The topic permissions of one user in one vhost, optionally for one exchange. Answers 404 if there are none.
     func topicPermission(_ request: APIRequest) async throws -> APIReply {
         let exchange = request.parameters["exchange"]
         let found = try await settings(.topicPermission, of: request).topicPermissions
@@ -127,7 +128,8 @@ extension ManagementAPI {
     }
 
     func setTopicPermission(_ request: APIRequest) async throws -> APIReply {
-        let (id, texts) = try (id(.topicPermission, request), request.texts("exchange", "write", "read"))
+        let id = try self.id(.topicPermission, request)
+        let texts = try request.texts("exchange", "write", "read")
         return try await grant(
             .topicPermission(
                 TopicPermissionInfo(user: id.name, vhost: id.vhost, exchange: texts[0], write: texts[1], read: texts[2])
@@ -154,7 +156,8 @@ extension ManagementAPI {
 }
 
 extension APIRequest {
-    /// Fields of the body that must be there, in the order of their names here. Throws with all that are missing.
+    /// Returns required fields of the body, in the order of `names`.
+    /// - Throws: A 400 that lists all missing fields.
     func fields(_ names: [String]) throws(APIFailure) -> [JSONValue] {
         let body = try json([String: JSONValue].self)
         let missing = names.filter { body[$0] == nil }
@@ -164,7 +167,7 @@ extension APIRequest {
         return names.compactMap { body[$0] }
     }
 
-    /// The same for fields that must be texts.
+    /// Like `fields(_:)`, for fields that must be strings.
     func texts(_ names: String...) throws(APIFailure) -> [String] {
         try zip(names, fields(names)).map { name, value throws(APIFailure) in
             guard let text = value.stringValue else { throw .bad("'\(name)' has the wrong type") }

@@ -1,6 +1,6 @@
 internal import WarrenManagementModel
 
-/// What only a Warren has: the faults and the timeline of a cluster.
+/// Warren's extensions to the API: the faults and the timeline of a cluster.
 extension ManagementAPI {
     func timeline(_ request: APIRequest) async throws -> APIReply {
         guard let seconds = Int(request.query["seconds"] ?? "10"), seconds > 0 else {

@@ -9,7 +9,7 @@ internal import WarrenServerTLS
 struct ManagementAPI: Sendable {
     /// While a request is answered, it acts for the request's user.
     private(set) var endpoint: any ServedEndpoint
-    /// That user.
+    /// The user whose request is being answered.
     private(set) var account: Account?
     private let wholeEndpoint: any ServedEndpoint
     let tls: ServerTLS?
@@ -34,9 +34,9 @@ struct ManagementAPI: Sendable {
     ) -> some MiddlewareProtocol<Request, Response, APIContext> {
         BrowserGuard(hosts: settings.hostNames, checksOrigin: !settings.servesOnlyMetrics)
         if !settings.servesOnlyMetrics {
-            // The password is checked first: the body of a stranger is never kept in memory.
+            // The password is checked first, so the body of an unauthenticated request is never kept in memory.
             authentication
-            BodyReader(bodies: settings.bodies, time: settings.silence * 5, authentication: authentication)
+            BodyReader(bodies: settings.bodies, timeout: settings.bodyTimeout, authentication: authentication)
         }
     }
 
@@ -50,7 +50,7 @@ struct ManagementAPI: Sendable {
 
     /// Answers or refuses a request. Calls `inviteBody` before it reads the body.
     func respond(
-        to request: Request, from client: Client, inviteBody: @escaping @Sendable () -> Void = {}
+        to request: Request, from client: APIClient, inviteBody: @escaping @Sendable () -> Void = {}
     ) async -> Response {
         do {
             guard APIRouter.methods.contains(request.method) else { throw APIFailure.notAllowed }
@@ -71,8 +71,9 @@ struct ManagementAPI: Sendable {
         }
     }
 
-    /// Without an account nothing is checked.
-    func answer(_ request: APIRequest, by route: Route, for account: Account?) async throws -> APIReply {
+    /// Checks the account's permissions and runs the route. Without an account, as on a metrics port, nothing is
+    /// checked.
+    func answer(_ request: APIRequest, by route: APIRoute, for account: Account?) async throws -> APIReply {
         var api = self
         var request = request
         if let account {
@@ -185,7 +186,7 @@ struct ManagementAPI: Sendable {
         return try .list(items.sorted(byID: id), request.query) { id($0).name }
     }
 
-    /// The whole list at once: each page would take as long.
+    /// Fetches a whole list in one request, because each single page would take as long.
     func all<Item: Sendable>(
         _ ask: @Sendable (ListRequest) async throws(EndpointError) -> Page<Item>, vhost: String?
     ) async throws -> [Item] {

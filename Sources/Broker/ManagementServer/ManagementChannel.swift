@@ -17,11 +17,10 @@ internal import WarrenServerTLS
 struct ManagementChannel: HTTPChannelHandler {
     typealias Value = NIOAsyncChannel<HTTPRequestPart, HTTPResponsePart>
 
-    /// Most bytes of a request's headers.
-    private static let headerBytes = 16_384
-    /// Most headers of a request.
-    private static let headerCount = 1_000
-    /// The size of a connection's read buffer. Fixed and small, because strangers can open many connections.
+    private static let maxHeaderBytes = 16_384
+    private static let maxHeaderCount = 1_000
+    /// The size of a connection's read buffer. Fixed and small, because unauthenticated clients can open many
+    /// connections.
     private static let readBytes = 16_384
 
     let api: ManagementAPI
@@ -37,17 +36,18 @@ struct ManagementChannel: HTTPChannelHandler {
 
     private func prepare(_ channel: any Channel) throws -> Value {
         let pipeline = channel.pipeline.syncOperations
-        let isRoomy = try pipeline.withUnsafeTransportIfAvailable(of: NIOBSDSocket.Handle.self, OpenFiles.hasRoom)
-        guard isRoomy ?? true else { throw ChannelError.ioOnClosedChannel }
+        let hasSpareDescriptors = try pipeline.withUnsafeTransportIfAvailable(
+            of: NIOBSDSocket.Handle.self, OpenFiles.hasRoom)
+        guard hasSpareDescriptors ?? true else { throw ChannelError.ioOnClosedChannel }
         try channel.syncOptions?.setOption(
             .recvAllocator, value: FixedSizeRecvByteBufferAllocator(capacity: Self.readBytes))
         try tls?.encrypt(channel)
         var limits = NIOHTTPDecoderLimitConfiguration()
-        limits.maxHeaderFieldSize = Self.headerBytes
-        limits.maxHeaderListSize = Self.headerBytes
-        limits.maxHeaderFieldCount = Self.headerCount
+        limits.maxHeaderFieldSize = Self.maxHeaderBytes
+        limits.maxHeaderListSize = Self.maxHeaderBytes
+        limits.maxHeaderFieldCount = Self.maxHeaderCount
         let decoder = ByteToMessageHandler(
-            HTTPRequestDecoder(limitConfiguration: limits), maximumBufferSize: 4 * Self.headerBytes)
+            HTTPRequestDecoder(limitConfiguration: limits), maximumBufferSize: 4 * Self.maxHeaderBytes)
         try pipeline.addHandlers(
             HTTPResponseEncoder(), decoder, IdleStateHandler(allTimeout: TimeAmount(settings.silence)),
             ConnectionGuard(closed: settings.connectionClosed), HTTP1ToHTTPServerCodec(secure: tls != nil))
@@ -64,11 +64,12 @@ struct ManagementChannel: HTTPChannelHandler {
     private func answer(_ request: Request, _ writer: consuming ResponseWriter, on channel: any Channel) async throws {
         // RFC 9110 §10.1.1. curl waits like this before a large body.
         let awaitsContinue = Atomic(request.headers[values: .expect].contains { $0.lowercased() == "100-continue" })
-        var response = await api.respond(to: request, from: Client(channel)) {
+        var response = await api.respond(to: request, from: APIClient(channel)) {
             guard awaitsContinue.exchange(false, ordering: .relaxed) else { return }
             channel.writeAndFlush(HTTPResponsePart.head(HTTPResponse(status: .continue)), promise: nil)
         }
-        // A client that got no "100 Continue" may send the body or not: its next request could not be found.
+        // A client that got no "100 Continue" may or may not send the body, so the start of its next request is
+        // unknown.
         let isOutOfStep = awaitsContinue.load(ordering: .relaxed)
         if isOutOfStep || request.headers[.connection] == "close" { response.headers[.connection] = "close" }
         response.headers[.date] = Self.date(time(nil))
@@ -81,7 +82,7 @@ struct ManagementChannel: HTTPChannelHandler {
         throw ChannelError.outputClosed
     }
 
-    /// Not the locale of the console's user. Never changed, so all threads may read it.
+    /// The C locale, so that dates do not depend on the user's locale. It is never changed, so all threads may read it.
     private nonisolated(unsafe) static let english = newlocale(0, "C", nil)
 
     /// "Sun, 06 Nov 1994 08:49:37 GMT" (RFC 9110 §5.6.7).

@@ -18,11 +18,11 @@ package typealias ServedEndpoint = Inspecting & Administering & Configuring & Au
 package final class ManagementListener: Sendable {
     /// Where it listens.
     package let host: String
-    /// The port that it got.
+    /// The port that it is bound to, never 0.
     package let port: Int
     /// Whether it speaks HTTPS.
     package let isEncrypted: Bool
-    /// Without Hummingbird's `Application`, whose cache of the date wakes an idle process every second.
+    /// The server is used without Hummingbird's `Application`, whose date cache wakes an idle process every second.
     private let server: Server<ManagementChannel>
     private let running: Task<Void, any Error>
     /// Takes the port off the overview's listeners.
@@ -69,7 +69,7 @@ package final class ManagementListener: Sendable {
             defer { binding.finish() }
             try await server.run()
         }
-        // In a task of its own: a cancelled caller would stop waiting, and leave the port open.
+        // Wait in a separate task. A cancelled caller would otherwise stop waiting and leave the port open.
         if let port = await Task(operation: { await bound.first { _ in true } }).value {
             return ManagementListener(
                 host: host, port: port, server: server, running: running, node: endpoint.address,
@@ -105,12 +105,10 @@ package struct ManagementListenError: Error, Hashable, CustomStringConvertible {
     package let host: String
     /// The port asked for.
     package let port: Int
-    /// Why not.
     package let reason: String
     /// Whether something else listens there.
     package let isTaken: Bool
 
-    /// A port that could not be opened.
     package init(host: String, port: Int, reason: String, isTaken: Bool) {
         self.host = host
         self.port = port
@@ -118,6 +116,5 @@ package struct ManagementListenError: Error, Hashable, CustomStringConvertible {
         self.isTaken = isTaken
     }
 
-    /// One sentence for a person.
     package var description: String { "the management port \(host):\(port) cannot be opened: \(reason)" }
 }

@@ -1,6 +1,6 @@
 package import WarrenServerTLS
 
-/// Under which names a management port is reached, and what it reports and limits.
+/// The host names, limits and callbacks of a management port.
 package struct ManagementSettings: Sendable {
     /// Names of this machine that clients use besides "localhost" and its own.
     package var hostNames: [String]
@@ -14,6 +14,8 @@ package struct ManagementSettings: Sendable {
     let listeners = HTTPListeners()
     /// A connection without traffic is closed after this time: see ``ConnectionGuard``.
     var silence = Duration.seconds(60)
+    /// How long the body of a request may take to arrive.
+    var bodyTimeout: Duration { silence * 5 }
     /// The certificate of the encrypted ports. Plain ports need it too: they answer the health check for certificates.
     package var tls: ServerTLS?
     /// Called when a connection is closed because its client does not speak HTTP, with its address and the reason.
@@ -21,7 +23,7 @@ package struct ManagementSettings: Sendable {
     /// Shared by all ports with these settings.
     let lastInjector = LastInjector()
 
-    /// This machine's own names unless told otherwise.
+    /// Creates settings. By default only "localhost" and this machine's own name are accepted as host names.
     package init(hostNames: [String] = [], bodies: RequestBodies = RequestBodies()) {
         self.hostNames = hostNames
         self.bodies = bodies

@@ -26,7 +26,7 @@ struct Paging {
         usesRegex = query["use_regex"] == "true"
     }
 
-    /// The answer with a page that has been cut out. Refuses a page that begins past the end.
+    /// The reply for one page of a list. Refuses a page that begins past the end.
     func reply<Item: Encodable>(_ page: Page<Item>) throws(APIFailure) -> APIReply {
         let count = page.filteredCount
         guard self.page - 1 <= count / size else {
@@ -43,14 +43,14 @@ struct Paging {
 }
 
 extension APIReply {
-    /// A list that may be asked for by pages: whole, or the page that the query asks for. `items` are in the order that
-    /// counts if the query names none.
+    /// A list that may be asked for by pages: whole, or the page that the query asks for. `items` are in the default
+    /// order, which applies unless the query names another.
     static func list<Item: Encodable>(
         _ items: [Item], _ query: [String: String], name: (Item) -> String
     ) throws -> APIReply {
         guard let paging = try Paging(query) else { return try .json(items) }
         var matching = paging.usesRegex ? try NameExpression(paging.name).filter(items, name: name) : items
-        if let order = ListOrder(query) {
+        if let order = RequestedOrder(query) {
             let written = WrittenJSON(bytes: try JSONWriter.write(matching)[...])
             matching = order.positions(of: written.items ?? []).map { matching[$0] }
         }

@@ -4,12 +4,12 @@ internal import Synchronization
 package final class RequestBodies: Sendable {
     /// The largest body of a request, bytes.
     package static let maxSize = 32 << 20
-    /// Most bytes that all bodies may take together.
+    /// The maximum number of bytes that all bodies may take together.
     static let limit = 2 * maxSize
 
     private let taken = Atomic<Int>(0)
 
-    /// None yet.
+    /// Creates a counter with no memory reserved.
     package init() {}
 
     /// Bytes that all bodies take now.
@@ -18,12 +18,12 @@ package final class RequestBodies: Sendable {
     /// Reserves memory for more bytes; false if the limit is reached.
     func reserve(_ count: Int) -> Bool {
         guard taken.add(count, ordering: .relaxed).newValue <= Self.limit else {
-            give(count)
+            release(count)
             return false
         }
         return true
     }
 
-    /// Releases memory that `take` has reserved.
-    func give(_ count: Int) { taken.subtract(count, ordering: .relaxed) }
+    /// Releases memory that `reserve` has reserved.
+    func release(_ count: Int) { taken.subtract(count, ordering: .relaxed) }
 }

@@ -1,5 +1,5 @@
-/// A value in the output of ``JSONWriter``, which has no blanks and no errors. It finds the parts of the value without
-/// parsing them, so that any answer can be sorted or cut to some columns.
+/// A value in the output of ``JSONWriter``, which is valid and has no whitespace. It finds the parts of the value
+/// without parsing them, so that any answer can be sorted or cut to some columns.
 struct WrittenJSON {
     let bytes: ArraySlice<UInt8>
 
@@ -32,19 +32,19 @@ struct WrittenJSON {
         var parts: [ArraySlice<UInt8>] = []
         var start = inner.startIndex
         var depth = 0
-        var isText = false
+        var isInString = false
         var isEscaped = false
-        for place in inner.indices {
-            switch inner[place] {
+        for index in inner.indices {
+            switch inner[index] {
             case _ where isEscaped: isEscaped = false
             case UInt8(ascii: "\\"): isEscaped = true
-            case UInt8(ascii: "\""): isText.toggle()
-            case _ where isText: break
+            case UInt8(ascii: "\""): isInString.toggle()
+            case _ where isInString: break
             case UInt8(ascii: "["), UInt8(ascii: "{"): depth += 1
             case UInt8(ascii: "]"), UInt8(ascii: "}"): depth -= 1
             case UInt8(ascii: ",") where depth == 0, UInt8(ascii: ":") where depth == 0:
-                parts.append(inner[start..<place])
-                start = place + 1
+                parts.append(inner[start..<index])
+                start = index + 1
             default: break
             }
         }

@@ -24,7 +24,7 @@ extension ASN1Node {
             guard number.leadingZeroBitCount >= 7 else { throw ASN1Error.invalidASN1Object(reason: "number too large") }
             number = number << 7 | UInt128(byte & 0x7F)
             guard byte < 0x80 else { continue }
-            // The first number holds two.
+            // The first number encodes the first two arcs.
             let first = min(number / 40, 2)
             numbers += numbers.isEmpty ? [first, number - 40 * first] : [number]
             number = 0
@@ -32,8 +32,8 @@ extension ASN1Node {
         return numbers.map { String($0) }.joined(separator: ".")
     }
 
-    /// The text of a string; nil for another type, and for bytes that are no text. Replacing such bytes would give two
-    /// different names the same text.
+    /// The text of a string; nil for another type, and for bytes that are not valid text. Replacing such bytes would
+    /// give two different names the same text.
     var text: String? {
         guard case .primitive(let bytes) = content else { return nil }
         func decoded(width: Int) -> String? {

@@ -1,7 +1,7 @@
 internal import SwiftASN1
 
 /// The subject or the issuer of a certificate (RFC 5280 §4.1.2.4). SwiftNIO SSL verifies certificates, but does not
-/// tell their names.
+/// expose their names.
 struct DistinguishedName {
     private struct Attribute {
         /// An object identifier with dots.
@@ -14,7 +14,7 @@ struct DistinguishedName {
 
     /// The names in a certificate (RFC 5280 §4.1).
     ///
-    /// - Throws: `ASN1Error` if the bytes are no certificate.
+    /// - Throws: `ASN1Error` if the bytes are not a certificate.
     static func names(ofCertificate bytes: [UInt8]) throws -> (issuer: DistinguishedName, subject: DistinguishedName) {
         // BER, not DER: TLS accepts a certificate whose lengths have more bytes than they need.
         let certificate = try BER.parse(bytes)
@@ -41,7 +41,7 @@ struct DistinguishedName {
         }.joined(separator: ",")
     }
 
-    /// The common names, joined by commas as in RabbitMQ; nil if there is none, or if one is no text.
+    /// The common names, joined by commas as in RabbitMQ; nil if there is none, or if one is not valid text.
     var commonName: String? {
         let values = parts.joined().filter { Self.labels[$0.type] == "CN" }.map(\.value.text)
         guard !values.isEmpty, !values.contains(nil) else { return nil }
@@ -60,12 +60,13 @@ struct DistinguishedName {
     private static func escaped(_ value: ASN1Node) -> String {
         guard let text = value.text else { return "#" + value.encodedBytes.map(hex).joined() }
         let last = text.utf8.count - 1
-        return text.utf8.enumerated().map { place, byte in
+        return text.utf8.enumerated().map { index, byte in
             guard (UInt8(ascii: " ")..<UInt8(ascii: "~")).contains(byte) else { return "\\" + hex(byte) }
             let character = Character(Unicode.Scalar(byte))
-            let isSpecial =
-                #""+,;<>\"#.contains(character) || character == "#" && place == 0
-                || character == " " && (place == 0 || place == last)
+            let isLeadingHash = character == "#" && index == 0
+            let isAtEdge = index == 0 || index == last
+            let isOuterSpace = character == " " && isAtEdge
+            let isSpecial = #""+,;<>\"#.contains(character) || isLeadingHash || isOuterSpace
             return isSpecial ? "\\\(character)" : "\(character)"
         }.joined()
     }

@@ -3,12 +3,12 @@ internal import NIOSSL
 internal import NIOTLS
 internal import WarrenAuth
 
-/// Stands behind the TLS handler. Limits the time of the handshake, says why one has failed, and tells the later
-/// handlers who the client is.
+/// Follows the TLS handler in the pipeline. It limits the time of the handshake, reports why a handshake failed, and
+/// tells the later handlers who the client is.
 final class HandshakeWatch: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
 
-    /// As long as a client has for the handshake of AMQP.
+    /// The time limit for the TLS handshake. It equals that of the AMQP handshake.
     static let seconds: Int64 = 10
 
     private enum Phase { case shakingHands, admitted, refused }
@@ -17,7 +17,7 @@ final class HandshakeWatch: ChannelInboundHandler {
     private let refused: ServerTLS.Refused
     private var phase = Phase.shakingHands
     private var deadline: Scheduled<Void>?
-    /// Kept, because a closed socket no longer tells it.
+    /// Kept, because a closed socket no longer reports its peer's address.
     private var address = "unknown"
 
     init(login: TLSOptions.Login, refused: @escaping ServerTLS.Refused) {
@@ -39,7 +39,7 @@ final class HandshakeWatch: ChannelInboundHandler {
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        // A refused client may have sent bytes right behind its handshake.
+        // A refused client may have sent bytes right after its handshake.
         if phase == .admitted { context.fireChannelRead(data) }
     }
 
@@ -78,7 +78,7 @@ final class HandshakeWatch: ChannelInboundHandler {
         switch error {
         // Many clients close without `close_notify`. AMQP and HTTP notice by themselves when a message is cut off.
         case NIOSSLError.uncleanShutdown: break
-        // A client that only looks whether the port is open is not worth a line in the log.
+        // A client that only checks whether the port is open is not worth a line in the log.
         case NIOSSLError.handshakeFailed(.sslError([.eofDuringHandshake])): break
         case NIOSSLError.handshakeFailed(let reason): refuse(Self.explain(reason), context)
         default: context.fireErrorCaught(error)

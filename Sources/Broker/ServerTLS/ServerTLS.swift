@@ -11,23 +11,23 @@ internal import Synchronization
 /// try tls.reload()   // after the files were renewed
 /// ```
 package final class ServerTLS: Sendable {
-    /// When the certificates in use end, in seconds since 1970, in the order of their files.
+    /// When the certificates in use expire, in seconds since 1970, in the order of their files.
     package struct Expiry: Hashable, Sendable {
         /// The server's own certificate, then its intermediate ones; never empty.
         package let certificates: [Int]
         /// The authorities of the clients' certificates.
         package let authorities: [Int]
 
-        /// The end of the server's own certificate as in ISO 8601.
+        /// The expiry time of the server's own certificate, in ISO 8601 format.
         package var text: String { certificates[0].isoTime }
-        /// Whether the server's own certificate has ended.
+        /// Whether the server's own certificate has expired.
         package var isOver: Bool { certificates[0].isPast }
     }
 
     /// Called with a client's address and with the reason why its handshake has failed.
     package typealias Refused = @Sendable (_ address: String, _ reason: String) -> Void
 
-    /// The files, and what is asked of clients.
+    /// The files, and the requirements for client certificates.
     package let options: TLSOptions
     private let files: Mutex<TLSFiles>
     private let refused: Refused
@@ -40,7 +40,7 @@ package final class ServerTLS: Sendable {
         files = Mutex(try TLSFiles(options))
     }
 
-    /// When the certificates in use end.
+    /// When the certificates in use expire.
     package var expiry: Expiry { files.withLock { $0.expiry } }
 
     /// Reads the files again, for new connections; open connections stay as they are. If a file cannot be used or the

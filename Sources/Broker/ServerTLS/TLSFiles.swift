@@ -12,7 +12,7 @@ package struct TLSFileError: Error, Hashable, CustomStringConvertible {
 
 /// The contents of the files of ``TLSOptions`` at one moment, checked and ready for connections.
 struct TLSFiles: Sendable {
-    /// Most bytes of a file. All public authorities together take a quarter of a MiB.
+    /// The maximum size of a file. All public authorities together take a quarter of a MiB.
     static let maxBytes = 4 << 20
     /// For TLS 1.2: only suites with forward secrecy and authenticated encryption (RFC 9325 §4.2).
     private static let cipherSuites = "ECDH+AESGCM:ECDH+CHACHA20"
@@ -38,7 +38,7 @@ struct TLSFiles: Sendable {
             // A client with several certificates chooses by these names.
             configuration.sendCANameList = true
         }
-        // Never the system's authorities: they sign certificates for everybody.
+        // Never trust the system's authorities, because they sign certificates for anybody.
         configuration.trustRoots = .certificates(authorities)
         do {
             context = try NIOSSLContext(configuration: configuration)
@@ -90,7 +90,7 @@ struct TLSFiles: Sendable {
 
     private static func passphrase(in path: String) throws(TLSFileError) -> [UInt8] {
         let line = try read(path, "passphrase").prefix { $0 != UInt8(ascii: "\n") && $0 != UInt8(ascii: "\r") }
-        // SwiftNIO SSL takes no other characters.
+        // SwiftNIO SSL accepts no other characters.
         guard line.allSatisfy(Unicode.ASCII.isASCII) else {
             throw TLSFileError("the passphrase in \(path) is not ASCII. Encrypt the key with a passphrase that is")
         }

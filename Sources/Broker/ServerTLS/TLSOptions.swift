@@ -19,7 +19,7 @@ package struct TLSOptions: Sendable {
         /// Which user a certificate stands for.
         package var login: Login
 
-        /// Unless told otherwise, a certificate is optional and its whole subject names the user.
+        /// By default, a certificate is optional and its whole subject names the user.
         package init(authorities: String, needCertificate: Bool = false, login: Login = .distinguishedName) {
             self.authorities = authorities
             self.needCertificate = needCertificate

@@ -63,7 +63,7 @@ struct ReadPacingTests {
     func largeRead() {
         var pacing = ReadPacing()
         _ = pacing.shouldPause(afterReading: 10_000, at: 1_000_000)
-        let isPausing = pacing.shouldPause(afterReading: ReadPacing.fullRead, at: 1_500_000)
+        let isPausing = pacing.shouldPause(afterReading: ReadPacing.fullReadPublishes, at: 1_500_000)
         #expect(!isPausing)
     }
 }

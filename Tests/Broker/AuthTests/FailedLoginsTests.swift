@@ -20,7 +20,7 @@ struct FailedLoginsTests {
         var logins = FailedLogins()
         var wait: UInt64 = 0
         for number in 0..<FailedLogins.maxEntries + 10 { wait = logins.note("\(number)", from: "10.0.0.1", at: 5) }
-        #expect(wait == FailedLogins.waits.upperBound)
+        #expect(wait == FailedLogins.delayMilliseconds.upperBound)
         #expect(logins.note("another", from: "10.0.0.1", at: 60_005) == 100)
     }
 }

@@ -26,7 +26,9 @@ struct VolatileSegmentsTests {
         let segments = VolatileSegments()
         var held: [(record: RecordPosition, size: Int, mark: UInt8)] = []
         for step in 0..<3_000 {
-            if held.count > 500 || (!held.isEmpty && random.next() % 3 == 0) {
+            let isFull = held.count > 500
+            let releasesByChance = !isFull && !held.isEmpty && random.next() % 3 == 0
+            if isFull || releasesByChance {
                 let gone = held.remove(at: Int(random.next() % UInt64(held.count)))
                 let bytes = segments.bytes(of: gone.record)
                 let intact = (0..<gone.size).allSatisfy {

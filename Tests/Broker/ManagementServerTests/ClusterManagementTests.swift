@@ -124,7 +124,7 @@ struct ClusterManagementTests {
             let body = #"{"node":"warren1@localhost","fault":"crash"}"#
             try await cluster.endpoint.set([.user(UserInfo(name: "ann", password: "guest", tags: ["administrator"]))])
             let remote = try await api.reply(
-                to: "POST /api/warren/faults", body: body, login: "ann:guest", from: Client(isOnThisMachine: false))
+                to: "POST /api/warren/faults", body: body, login: "ann:guest", from: APIClient(isOnThisMachine: false))
             #expect(remote.status == 403)
             let stranger = try await api.reply(to: "POST /api/warren/faults", body: body, login: "guest:x")
             #expect(stranger.status == 401)

@@ -220,7 +220,7 @@ import WarrenTestSupport
         try await withListener(settings) { _, client, _ throws in
             client.send(Self.declare("q") + "{}")
             #expect(try await client.answers(1) == [503])
-            settings.bodies.give(RequestBodies.limit)
+            settings.bodies.release(RequestBodies.limit)
             client.send(Self.declare("q") + "{}")
             #expect(try await client.answers(2) == [503, 201])
         }

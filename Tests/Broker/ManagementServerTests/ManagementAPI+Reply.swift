@@ -35,7 +35,7 @@ extension APIReply {
 extension ManagementAPI {
     /// Answers a request as a listener does. `line` is a method and a target, `login` is "USER:PASSWORD".
     func reply(
-        to line: String, body: String = "", login: String? = "guest:guest", from client: Client = Client()
+        to line: String, body: String = "", login: String? = "guest:guest", from client: APIClient = APIClient()
     ) async throws -> APIReply {
         try await APIReply(await respond(to: try Request(line, body: body, login: login), from: client))
     }

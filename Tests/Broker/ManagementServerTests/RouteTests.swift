@@ -15,7 +15,7 @@ import WarrenManagementModel
     /// The API's routes, each of which only tells its path and its parameters.
     private static let echo = APIRouter(
         routes.map { route in
-            Route(route.method, route.path) { _ in
+            APIRoute(route.method, route.path) { _ in
                 { request in try .json(request.parameters.merging(["route": route.path]) { $1 }) }
             }
         })
@@ -60,8 +60,10 @@ import WarrenManagementModel
                         var named = parts
                         named[place] = text
                         let isWord = zip(Self.routes, paths).contains { other, path in
-                            other.method == route.method && path.count == named.count && path[place] == text
-                                && zip(path, named).allSatisfy { $0 == $1 || $0.hasPrefix(":") }
+                            guard other.method == route.method, path.count == named.count, path[place] == text else {
+                                return false
+                            }
+                            return zip(path, named).allSatisfy { $0 == $1 || $0.hasPrefix(":") }
                         }
                         if isWord { continue }
                         let line = "\(route.method) /\(named.joined(separator: "/"))/"

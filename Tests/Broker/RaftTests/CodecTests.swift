@@ -34,9 +34,11 @@ struct CodecTests {
                 let previous = LogPosition(index: number(&dice) % RaftBounds.max, term: number(&dice))
                 let entries = (0..<UInt64(dice.below(5))).map { offset in
                     let isMembership = dice.chance(10)
+                    let term = number(&dice)
+                    let kind: RaftEntry.Kind =
+                        if isMembership { .membership } else if dice.chance(80) { .command } else { .termStart }
                     return RaftEntry(
-                        index: previous.index + 1 + offset, term: number(&dice),
-                        kind: isMembership ? .membership : dice.chance(80) ? .command : .termStart,
+                        index: previous.index + 1 + offset, term: term, kind: kind,
                         payload: isMembership && dice.chance(80)
                             ? RaftPayload(Membership(voters: [member(&dice)]).encoded()) : payload(&dice))
                 }

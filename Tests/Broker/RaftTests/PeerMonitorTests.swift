@@ -45,7 +45,7 @@ struct PeerMonitorTests {
         var other = monitor(2, incarnation: 7)
         var output = PeerOutput()
         one.tick(now: 0, into: &output)
-        #expect(output.heartbeats == [Heartbeat(from: 1, to: 2, incarnation: 1, heard: 0)])
+        #expect(output.heartbeats == [PeerHeartbeat(from: 1, to: 2, incarnation: 1, heard: 0)])
         let events = talk(&one, &other, from: output, now: 0)
         #expect(events[1] == [.up(node: 2, incarnation: 7)])
         #expect(events[2] == [.up(node: 1, incarnation: 1)])
@@ -57,7 +57,7 @@ struct PeerMonitorTests {
         var output = PeerOutput()
         for _ in 0..<20 {
             one.received(
-                Heartbeat(from: 2, to: 1, incarnation: 1, heard: 0), into: &output)
+                PeerHeartbeat(from: 2, to: 1, incarnation: 1, heard: 0), into: &output)
         }
         #expect(output.events.isEmpty)
         #expect(!one.isUp(2))
@@ -67,7 +67,7 @@ struct PeerMonitorTests {
     func stopsHearing() {
         var (one, _) = pair()
         var output = PeerOutput()
-        one.received(Heartbeat(from: 2, to: 1, incarnation: 1, heard: 0), into: &output)
+        one.received(PeerHeartbeat(from: 2, to: 1, incarnation: 1, heard: 0), into: &output)
         #expect(output.events == [.down(node: 2)])
     }
 
@@ -135,10 +135,10 @@ struct PeerMonitorTests {
     func ghosts() {
         var (one, _) = pair()
         var output = PeerOutput()
-        one.received(Heartbeat(from: 2, to: 1, incarnation: 3, heard: 1), into: &output)
+        one.received(PeerHeartbeat(from: 2, to: 1, incarnation: 3, heard: 1), into: &output)
         output.removeAll()
-        one.received(Heartbeat(from: 2, to: 1, incarnation: 1, heard: 0), into: &output)
-        one.received(Heartbeat(from: 9, to: 1, incarnation: 9, heard: 0), into: &output)
+        one.received(PeerHeartbeat(from: 2, to: 1, incarnation: 1, heard: 0), into: &output)
+        one.received(PeerHeartbeat(from: 9, to: 1, incarnation: 9, heard: 0), into: &output)
         #expect(output.events.isEmpty && output.heartbeats.isEmpty)
         #expect(one.isUp(2))
     }

@@ -32,7 +32,7 @@ struct DeliveryAuditTests {
                 audit.received(UInt64(number), from: publisher, isRedelivered: number > 90, at: 0)
             }
         }
-        audit.look(at: 1_000_000)
+        audit.countOverdue(at: 1_000_000)
         audit.close()
         #expect(audit.counts == DeliveryAudit.Counts(confirmed: 200))
         #expect(audit.awaited == 0)
@@ -45,9 +45,9 @@ struct DeliveryAuditTests {
         publish(10, &audit, at: 1000)
         receive(1...4, &audit)
         receive(7...10, &audit)
-        audit.look(at: 1000 + DeliveryAudit.patience - 1)
+        audit.countOverdue(at: 1000 + DeliveryAudit.patience - 1)
         #expect(audit.counts.lost == 0 && audit.awaited == 2)
-        audit.look(at: 1000 + DeliveryAudit.patience)
+        audit.countOverdue(at: 1000 + DeliveryAudit.patience)
         #expect(audit.counts.lost == 2 && audit.awaited == 0)
         // A message that arrives late no longer counts as lost.
         receive(5...5, &audit)
@@ -65,9 +65,9 @@ struct DeliveryAuditTests {
         for step: UInt64 in 0..<50 {
             let now = 1000 + (step + 1) * 6_000
             receive(step * 20 + 11...step * 20 + 20, &audit, at: now)
-            audit.look(at: now + 4_000)
+            audit.countOverdue(at: now + 4_000)
             receive(step * 20 + 1...step * 20 + 10, &audit, at: now + 4_000)
-            audit.look(at: now + 4_000)
+            audit.countOverdue(at: now + 4_000)
             #expect(audit.counts.lost == 0)
         }
         #expect(audit.awaited == 0)
@@ -82,12 +82,12 @@ struct DeliveryAuditTests {
         audit.detached(at: 2000)
         audit.detached(at: 3000)
         receive(3...3, &audit)
-        audit.look(at: 100_000)
+        audit.countOverdue(at: 100_000)
         #expect(audit.counts.lost == 0)
         audit.attached(at: 100_000)
-        audit.look(at: 104_999)
+        audit.countOverdue(at: 104_999)
         #expect(audit.counts.lost == 0)
-        audit.look(at: 105_000)
+        audit.countOverdue(at: 105_000)
         #expect(audit.counts.lost == 2)
     }
 
@@ -96,9 +96,9 @@ struct DeliveryAuditTests {
         var audit = DeliveryAudit(publishers: 1)
         audit.attached(at: 0)
         publish(5, &audit, at: 0)
-        audit.look(at: DeliveryAudit.drainPatience - 1)
+        audit.countOverdue(at: DeliveryAudit.drainPatience - 1)
         #expect(audit.counts.lost == 0)
-        audit.look(at: DeliveryAudit.drainPatience)
+        audit.countOverdue(at: DeliveryAudit.drainPatience)
         #expect(audit.counts.lost == 4, "the last has no later one that says the queue can be used")
         audit.close()
         #expect(audit.counts.lost == 5)
@@ -113,7 +113,7 @@ struct DeliveryAuditTests {
         audit.disconnected(0)
         publish(2, &audit, at: 0)
         receive(5...6, &audit)
-        audit.look(at: 1_000_000)
+        audit.countOverdue(at: 1_000_000)
         #expect(audit.counts == DeliveryAudit.Counts(confirmed: 2, refused: 1, unknown: 3))
         receive(1...3, &audit)
         #expect(audit.counts.duplicated == 0)
@@ -148,7 +148,7 @@ struct DeliveryAuditTests {
         receive(11...12, &audit)
         receive(0...0, &audit)
         audit.received(1, from: 7, isRedelivered: false, at: 0)
-        audit.look(at: 1_000_000)
+        audit.countOverdue(at: 1_000_000)
         audit.close()
         #expect(audit.counts == DeliveryAudit.Counts(confirmed: 10))
     }
@@ -172,7 +172,7 @@ struct DeliveryAuditTests {
         var audit = DeliveryAudit(publishers: 1)
         audit.attached(at: 0)
         publish(50_000, &audit, at: 0)
-        audit.look(at: DeliveryAudit.drainPatience)
+        audit.countOverdue(at: DeliveryAudit.drainPatience)
         #expect(audit.counts.lost == 49_999)
         receive(1...50_000, &audit, at: DeliveryAudit.drainPatience)
         #expect(audit.counts == DeliveryAudit.Counts(confirmed: 50_000))
@@ -184,9 +184,9 @@ struct DeliveryAuditTests {
         var audit = DeliveryAudit(publishers: 1)
         audit.attached(at: clock.advance(to: 1_000_000))
         publish(5, &audit, at: clock.advance(to: 1_000_100))
-        audit.look(at: clock.advance(to: 2_000_000))
+        audit.countOverdue(at: clock.advance(to: 2_000_000))
         #expect(audit.counts.lost == 0)
-        for second: UInt64 in 1...30 { audit.look(at: clock.advance(to: 2_000_000 + second * 1_000)) }
+        for second: UInt64 in 1...30 { audit.countOverdue(at: clock.advance(to: 2_000_000 + second * 1_000)) }
         #expect(audit.counts.lost == 4, "the time after it counts")
     }
 
@@ -208,7 +208,7 @@ struct DeliveryAuditTests {
         receive(1...10, &audit)
         #expect(audit.counts.duplicated == 0 && audit.awaited == 100)
         receive(110...110, &audit)
-        audit.look(at: DeliveryAudit.patience)
+        audit.countOverdue(at: DeliveryAudit.patience)
         #expect(audit.counts == DeliveryAudit.Counts(confirmed: 110, lost: 99))
         // The audit remembers only the last 20 missing messages. Only these no longer count as lost when they arrive.
         receive(11...109, &audit)

@@ -77,16 +77,16 @@ struct LoadTests {
         #expect(report.confirmLatency != nil)
     }
 
-    @Test("bodies of one octet and of a mebibyte come through", arguments: [1, 1 << 20])
-    func sizes(octets: Int) async throws {
+    @Test("bodies of one byte and of a mebibyte come through", arguments: [1, 1 << 20])
+    func sizes(bytes: Int) async throws {
         let report = try await run {
-            $0.bodyBytes = octets
+            $0.bodyBytes = bytes
             $0.confirmWindow = 10
         }
         #expect(report.consumed == report.published)
-        #expect(abs(report.megabytesPerSecond - report.rate * Double(octets) / 1e6) < 0.001)
+        #expect(abs(report.megabytesPerSecond - report.rate * Double(bytes) / 1e6) < 0.001)
         // A body too short for a timestamp has no latency.
-        #expect((report.deliveryLatency != nil) == (octets >= 8))
+        #expect((report.deliveryLatency != nil) == (bytes >= 8))
     }
 
     @Test("messages are spread over many queues, whether there are more or fewer than consumers")

@@ -22,7 +22,10 @@ private func reading(
 
 @Test("a node's outage runs from its last confirm to its next, and a queue has one only while no node gets confirms")
 func probeOutages() {
-    let seen = reading(until: 9_000) { node, time in time <= 2_000 || node == 0 && time >= 3_500 }
+    let seen = reading(until: 9_000) { node, time in
+        let isBack = node == 0 && time >= 3_500
+        return time <= 2_000 || isBack
+    }
     #expect(seen.nodes.map(\.outages) == [[.init(from: 2_000, to: 3_500)], [.init(from: 2_000)]])
     #expect(seen.queues[0].outages == [.init(from: 2_000, to: 3_500)])
 }

@@ -20,7 +20,7 @@ struct ClusterLink {
     }
 
     /// Writes a heartbeat, and which nodes are up as far as this node knows.
-    mutating func write(_ heartbeat: Heartbeat, upNodes: [UInt32] = []) {
+    mutating func write(_ heartbeat: PeerHeartbeat, upNodes: [UInt32] = []) {
         write(.heartbeat, group: 0) { bytes in
             bytes.appendNumber(heartbeat.from)
             bytes.appendNumber(heartbeat.to)
@@ -41,7 +41,7 @@ struct ClusterLink {
     mutating func reset() { outbound.removeAll(keepingCapacity: true) }
 }
 
-extension Heartbeat {
+extension PeerHeartbeat {
     private static let byteCount = 24
 
     /// The nodes that are up for the sender of a heartbeat frame.

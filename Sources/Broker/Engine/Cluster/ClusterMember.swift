@@ -79,8 +79,8 @@ final class ClusterMember {
         if frame.kind != .heartbeat { node.alarms.noteWork() }
         switch frame.kind {
         case .heartbeat:
-            guard let heartbeat = Heartbeat(frame.payload), heartbeat.from == peer else { throw .malformed }
-            upForPeers[peer] = Heartbeat.upNodes(frame.payload)
+            guard let heartbeat = PeerHeartbeat(frame.payload), heartbeat.from == peer else { throw .malformed }
+            upForPeers[peer] = PeerHeartbeat.upNodes(frame.payload)
             monitor.received(heartbeat, into: &peerOutput)
             handlePeerEvents()
         case .raft:

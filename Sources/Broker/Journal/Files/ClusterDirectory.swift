@@ -1,13 +1,12 @@
 internal import Synchronization
 internal import WarrenPOSIX
 
-/// The data directory of a cluster, which holds one for each of its nodes.
+/// The data directory of a cluster, which holds a subdirectory for each of its nodes.
 ///
 ///     cluster   the number of nodes, which never changes; followed by "begins" until all have a journal
 ///     lock      held as long as a process uses it
 ///     NAME      the directory of a node
 package final class ClusterDirectory: Sendable {
-    /// Where it is.
     package let path: String
     /// The names of the nodes' directories.
     package let members: [String]
@@ -15,9 +14,9 @@ package final class ClusterDirectory: Sendable {
     /// Whether all nodes have had a journal. After an interrupted first start some have none.
     private let hasBegun: Mutex<Bool>
     /// Nodes whose journals were gone when the directory was opened, and those that have been asked about since.
-    private let first = Mutex<(lost: [String], asked: Set<String>)>(([], []))
+    private let atOpening = Mutex<(lost: [String], asked: Set<String>)>(([], []))
 
-    /// Opens a cluster's directory for this process alone, and makes it if there is none. `members` are the names of
+    /// Opens a cluster's directory for this process alone, and creates it if it is missing. `members` are the names of
     /// the nodes' directories.
     /// - Throws: If the directory cannot be used, is in use, holds something else, or if half of the nodes or more have
     ///   lost their journals; its contents are then left unchanged.
@@ -48,7 +47,7 @@ package final class ClusterDirectory: Sendable {
                 try checkMajority()
                 var lost: [String] = []
                 for member in members where try lacksJournal(member) { lost.append(member) }
-                first.withLock { [lost] first in first.lost = lost }
+                atOpening.withLock { [lost] atOpening in atOpening.lost = lost }
                 return
             }
             try SystemCall.replace(Self.fileName(path), with: "\(nodes)\n\(Self.beginning)\n", in: path)
@@ -64,8 +63,8 @@ package final class ClusterDirectory: Sendable {
         SystemCall.close(lock)
     }
 
-    /// Notes that all nodes have a journal, if they do: one that is missing later has been lost. To be called once all
-    /// nodes serve.
+    /// Records that all nodes have a journal, if they do. From then on, a missing journal counts as lost. Call this
+    /// once all nodes serve.
     /// - Throws: The system's error.
     package func noteBeginning() throws(StorageError) {
         guard !hasBegun.withLock({ $0 }), try journals().count == members.count else { return }
@@ -76,14 +75,14 @@ package final class ClusterDirectory: Sendable {
     /// The directory of a node.
     package func path(of node: String) -> String { path + "/" + node }
 
-    /// Whether a node has lost its journal: it has none, while more than half of all nodes have one. So it has
+    /// Whether a node has lost its journal: it has none, while more than half of all nodes have one. Such a node has
     /// forgotten what it promised to the others.
     ///
     /// The first answer about a node is from when the directory was opened: other nodes may have begun to write since.
     /// - Throws: If a directory cannot be read.
     package func hasLostJournal(of node: String) throws(StorageError) -> Bool {
-        let known = first.withLock { first in
-            first.asked.insert(node).inserted ? first.lost.contains(node) : nil
+        let known = atOpening.withLock { atOpening in
+            atOpening.asked.insert(node).inserted ? atOpening.lost.contains(node) : nil
         }
         if let known { return known }
         return try lacksJournal(node)
@@ -91,8 +90,8 @@ package final class ClusterDirectory: Sendable {
 
     private func lacksJournal(_ node: String) throws(StorageError) -> Bool {
         guard hasBegun.withLock({ $0 }) else { return false }
-        let whole = try journals()
-        return !whole.contains(node) && 2 * whole.count > members.count
+        let withJournal = try journals()
+        return !withJournal.contains(node) && 2 * withJournal.count > members.count
     }
 
     /// The nodes that have a journal.
@@ -106,9 +105,9 @@ package final class ClusterDirectory: Sendable {
 
     private func checkMajority() throws(StorageError) {
         guard hasBegun.withLock({ $0 }) else { return }
-        let whole = try journals()
-        guard 2 * whole.count <= members.count else { return }
-        let missing = members.filter { !whole.contains($0) }.joined(separator: ", ")
+        let withJournal = try journals()
+        guard 2 * withJournal.count <= members.count else { return }
+        let missing = members.filter { !withJournal.contains($0) }.joined(separator: ", ")
         throw StorageError(
             "\(path) has no journal of \(missing), so most of what the cluster has agreed upon may be gone. Restore what is "
                 + "missing from a copy; of a cluster that was never used, remove the directory.")

@@ -1,13 +1,13 @@
-/// The incarnation in the directory of a cluster member, and checks of what a directory is for.
+/// Keeps the incarnation of a cluster member, and checks which kind of node a directory belongs to.
 extension DataDirectory {
     private static func incarnationName(_ path: String) -> String { path + "/incarnation" }
 
     /// Raises this node's incarnation, the number of its present start, and returns it once it is on disk. Other nodes
     /// use it to tell the starts apart.
     ///
-    /// - Parameter floor: The time in seconds. The incarnation is higher, so that the node never uses one again: the file
-    ///   may be lost, or restored from an old copy.
-    /// - Throws: If the last one cannot be read.
+    /// - Parameter floor: The time in seconds. The new incarnation is higher, so that none is reused even if the file
+    ///   was lost or restored from an old copy.
+    /// - Throws: `StorageError` if the previous incarnation cannot be read or the new one cannot be written.
     package func raiseIncarnation(above floor: UInt64 = 0) throws(StorageError) -> UInt64 {
         let name = Self.incarnationName(path)
         var last: UInt64 = 0

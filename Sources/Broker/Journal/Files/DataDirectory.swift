@@ -11,12 +11,11 @@ package final class DataDirectory: Sendable {
     /// The version of the format that this program writes and reads.
     package static let format = 6
 
-    /// Where it is.
     package let path: String
     private let lock: Int32
 
-    /// Opens a directory for this process alone, and makes it if there is none: a single node's or, if `isMember`, a
-    /// cluster member's.
+    /// Opens a directory for this process alone, and creates it if it is missing. `isMember` says whether it belongs to
+    /// a cluster member or to a single node.
     /// - Throws: If the directory cannot be used, is in use, was written by a newer program, or is of the other kind.
     package init(path: String, isMember: Bool = false) throws(StorageError) {
         self.path = path
@@ -45,7 +44,8 @@ package final class DataDirectory: Sendable {
     }
 
     deinit {
-        // Closing alone leaves the lock with a child process that another thread is just starting.
+        // Unlock explicitly. If another thread is just starting a child process, the child would keep the lock after
+        // `close`.
         release()
         close(lock)
     }
@@ -59,7 +59,7 @@ package final class DataDirectory: Sendable {
             let parent = prefix + "/"
             prefix = parent + part
             if mkdir(prefix, 0o700) == 0 {
-                // A loss of power must not take the new directory with all that it will hold.
+                // Sync the parent, so that the new directory survives a power loss.
                 try SystemCall.syncDirectory(parent)
             } else if errno != EEXIST {
                 throw SystemCall.error("made", prefix)
@@ -104,7 +104,7 @@ package final class DataDirectory: Sendable {
         return path + "/" + String(repeating: "0", count: max(0, 8 - digits.count)) + digits + ".journal"
     }
 
-    /// The numbers of the segments there are, ascending.
+    /// The numbers of the existing segments, in ascending order.
     func segments() throws(StorageError) -> [UInt64] { try Self.segments(in: path) }
 
     static func segments(in path: String) throws(StorageError) -> [UInt64] {
@@ -119,7 +119,7 @@ package final class DataDirectory: Sendable {
             }
             if name.hasSuffix(".journal"), let number = UInt64(name.dropLast(8)) { numbers.append(number) }
         }
-        // An error is not the end: the segments that were not listed would be overwritten.
+        // An error must not be mistaken for the end of the listing, or the unlisted segments would be overwritten.
         if errno != 0 { throw SystemCall.error("listed", path) }
         return numbers.sorted()
     }
@@ -129,7 +129,7 @@ package final class DataDirectory: Sendable {
     static func hasJournal(in path: String) throws(StorageError) -> Bool {
         for segment in try segments(in: path) {
             let name = file(of: segment, in: path)
-            // The beginning is usually enough: a segment is large.
+            // A segment is large, and its first mebibyte is usually enough to find a batch.
             for limit in [1 << 20, Int.max] {
                 let bytes: [UInt8]
                 do throws(StorageError) {
@@ -147,17 +147,22 @@ package final class DataDirectory: Sendable {
         return false
     }
 
-    /// How far reading has come.
+    /// The progress of a recovery.
     package struct Progress: Hashable, Sendable {
-        /// Segments read.
+        /// The number of segments read so far.
         package var segments: Int
-        /// Segments there are.
+        /// The number of segments in the journal.
         package var total: Int
     }
 
-    /// Reads the whole journal, oldest records first, and cuts off an incomplete batch at its end, so that the journal
-    /// can go on. All that was read is on the disk afterwards. Throws if bytes are damaged, with their place; `salvages`
-    /// leaves them out instead.
+    /// Reads the whole journal, oldest record first, and truncates an incomplete batch at its end, so that writing can
+    /// continue. Everything that was read is synced to disk when this returns.
+    ///
+    /// - Parameters:
+    ///   - salvages: Whether to skip damaged bytes instead of throwing.
+    ///   - progress: Called before each segment, and once at the end.
+    ///   - visit: Called with each record. Its payload is valid only during the call.
+    /// - Throws: `StorageError` if a file cannot be read or synced, or with the location of damaged bytes.
     package func recover(
         salvages: Bool = false, progress: (Progress) -> Void = { _ in }, _ visit: (JournalRecord) -> Void
     ) throws(StorageError) -> RecoveredJournal {
@@ -166,8 +171,8 @@ package final class DataDirectory: Sendable {
         // Files to be cut once the whole journal has been read: prepared room, and torn ends.
         var rooms: [(name: String, whole: Int)] = []
         var torn: [(name: String, whole: Int)] = []
-        for (place, number) in numbers.enumerated() {
-            progress(Progress(segments: place, total: numbers.count))
+        for (index, number) in numbers.enumerated() {
+            progress(Progress(segments: index, total: numbers.count))
             let name = file(of: number)
             let bytes = try SystemCall.read(name)
             let whole: Int

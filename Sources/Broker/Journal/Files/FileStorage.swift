@@ -8,9 +8,9 @@ internal import WarrenPOSIX
 package final class FileStorage: Storage, @unchecked Sendable {
     /// When a batch counts as durable.
     package enum Sync: String, Sendable, CaseIterable {
-        /// Once the disk has it: it survives a loss of power.
+        /// Once it is synced to disk. It then survives a power loss.
         case always
-        /// Once the system has it: it survives the end of the process, not of the machine.
+        /// Once the operating system has it. It then survives a crash of the process, but not of the machine.
         case os
     }
 
@@ -25,7 +25,7 @@ package final class FileStorage: Storage, @unchecked Sendable {
     /// Only touched on the loop.
     private var waiting: ((StorageError?) -> Void)?
 
-    /// Whether the owner has gone: nothing is written or answered any more.
+    /// Whether the owner has ended. Nothing is written and no callback is called after that.
     private let isAbandoned = Atomic(false)
 
     /// Only touched on the writer's thread, and after its end.
@@ -52,7 +52,7 @@ package final class FileStorage: Storage, @unchecked Sendable {
         prepare()
     }
 
-    /// Files keep the bytes.
+    /// Always true.
     package var keepsBytes: Bool { true }
 
     /// Free bytes in the file system for this user.
@@ -119,14 +119,15 @@ package final class FileStorage: Storage, @unchecked Sendable {
         directory.release()
     }
 
-    /// Ends as in a crash of the process: bytes that the system has are kept, all others are lost. Blocks.
+    /// Simulates a crash of the process. Bytes that were handed to the operating system are kept, and all others are
+    /// lost. Blocks.
     package func crash() {
         isAbandoned.store(true, ordering: .releasing)
         close()
     }
 
-    /// Ends as in a loss of power: bytes that were not synced are lost too, except at most `torn` bytes of the batch
-    /// that was being written. Blocks.
+    /// Simulates a power loss. Bytes that were not synced are lost too, except at most `torn` bytes of the batch that
+    /// was being written. Blocks.
     /// - Throws: The system's error.
     package func losePower(torn: Int) throws(StorageError) {
         isAbandoned.store(true, ordering: .releasing)
@@ -178,14 +179,14 @@ package final class FileStorage: Storage, @unchecked Sendable {
 
     // MARK: Room
 
-    /// The bytes to prepare for a segment. Its last batch ends behind its limit.
+    /// The bytes to prepare for a segment. Its last batch ends beyond the segment's limit, so a little is added.
     package static func room(for segmentBytes: Int) -> Int { segmentBytes + segmentBytes / 32 }
 
     private var preparedName: String { directory.path + "/prepared" }
 
-    /// Room is prepared only while the disk has so many times as much free: the other nodes of a cluster prepare theirs at
-    /// the same moment, and a write that finds the disk full ends its node.
-    private static let plenty = 16
+    /// Space is preallocated only if the disk has this many times as much free. The other nodes of a cluster
+    /// preallocate at the same moment, and a node stops if a write finds the disk full.
+    private static let minFreeSpaceFactor = 16
 
     /// Fills a file with zeros for the next segment: writing into existing blocks costs the disk half as much as making
     /// a file grow. If this fails, or little room is left on the disk, the segment is a file that grows.
@@ -196,14 +197,15 @@ package final class FileStorage: Storage, @unchecked Sendable {
         let sync = sync
         let roomBytes = roomBytes
         preparer.run {
-            guard access(name, F_OK) != 0, directory.freeBytes.map({ $0 / Self.plenty >= roomBytes }) ?? true,
+            guard access(name, F_OK) != 0,
+                directory.freeBytes.map({ $0 / Self.minFreeSpaceFactor >= roomBytes }) ?? true,
                 let file = try? SystemCall.open(draft, O_WRONLY | O_CREAT, doing: "made")
             else { return }
             let zeros = [UInt8](repeating: 0, count: min(roomBytes, 1 << 20))
             var isWhole = true
-            for place in stride(from: 0, to: roomBytes, by: zeros.count) where isWhole {
-                let written: Void? = zeros.prefix(roomBytes - place).withUnsafeBytes {
-                    try? SystemCall.write($0, to: file, at: place, draft)
+            for offset in stride(from: 0, to: roomBytes, by: zeros.count) where isWhole {
+                let written: Void? = zeros.prefix(roomBytes - offset).withUnsafeBytes {
+                    try? SystemCall.write($0, to: file, at: offset, draft)
                 }
                 isWhole = written != nil
             }

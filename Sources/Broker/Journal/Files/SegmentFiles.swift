@@ -2,10 +2,9 @@ internal import WarrenPOSIX
 
 /// Reads and deletes the files of segments. The most recently used ones stay open. Belongs to one thread.
 final class SegmentFiles: @unchecked Sendable {
-    /// Most files that stay open.
-    private static let count = 16
+    private static let maxOpenFiles = 16
     private let directory: DataDirectory
-    /// The most recently used last.
+    /// The open files, with the most recently used one last.
     private var files: [(segment: UInt64, file: Int32)] = []
     /// Segments whose files are to be removed, the oldest first.
     private var unneeded: [UInt64] = []
@@ -42,19 +41,19 @@ final class SegmentFiles: @unchecked Sendable {
     }
 
     private func file(of segment: UInt64) throws(StorageError) -> Int32 {
-        if let place = files.firstIndex(where: { $0.segment == segment }) {
-            let found = files.remove(at: place)
+        if let index = files.firstIndex(where: { $0.segment == segment }) {
+            let found = files.remove(at: index)
             files.append(found)
             return found.file
         }
         let file = try SystemCall.open(directory.file(of: segment), O_RDONLY, doing: "read")
-        if files.count == Self.count { SystemCall.close(files.removeFirst().file) }
+        if files.count == Self.maxOpenFiles { SystemCall.close(files.removeFirst().file) }
         files.append((segment, file))
         return file
     }
 
-    /// Removes a segment's file; the oldest segment must come first. If the system refuses, the file stays until the next
-    /// removal, and later ones with it: a segment that is missing between others is damage for the next start.
+    /// Removes a segment's file. Segments must be removed oldest first. If a removal fails, that file and all later
+    /// ones stay until the next call, because the next start would treat a gap between segments as damage.
     func remove(_ segment: UInt64) {
         unneeded.append(segment)
         while let oldest = unneeded.first {
@@ -66,7 +65,7 @@ final class SegmentFiles: @unchecked Sendable {
     }
 
     private func close(_ segment: UInt64) {
-        guard let place = files.firstIndex(where: { $0.segment == segment }) else { return }
-        SystemCall.close(files.remove(at: place).file)
+        guard let index = files.firstIndex(where: { $0.segment == segment }) else { return }
+        SystemCall.close(files.remove(at: index).file)
     }
 }

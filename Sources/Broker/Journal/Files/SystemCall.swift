@@ -53,7 +53,7 @@ enum SystemCall {
         if result < 0 { throw error("synced", path) }
     }
 
-    /// Makes names in a directory durable.
+    /// Makes a directory's entries durable.
     static func syncDirectory(_ path: String) throws(StorageError) {
         let directory = try open(path, O_RDONLY, doing: "opened")
         defer { close(directory) }
@@ -74,10 +74,12 @@ enum SystemCall {
         try syncDirectory(directory)
     }
 
-    /// Whether there is a file or a directory of that name. If the system cannot tell, the answer is true: opening the file
-    /// then fails with the error, and the caller does not begin anew without it.
+    /// Whether there is a file or a directory of that name. If the system cannot tell, the answer is true. Opening the
+    /// file then reports the error, which keeps the caller from starting over without the file.
     static func exists(_ path: String) -> Bool {
-        access(path, F_OK) == 0 || (errno != ENOENT && errno != ENOTDIR)
+        if access(path, F_OK) == 0 { return true }
+        let isCertainlyMissing = errno == ENOENT || errno == ENOTDIR
+        return !isCertainlyMissing
     }
 
     /// The whole of a file, or its first `limit` bytes. Throws the system's error.

@@ -24,7 +24,7 @@ struct UnsyncedBytes {
     /// Removes the unsynced bytes from the closed files. At most `torn` bytes of the last batch stay; the rest becomes
     /// zeros, as in prepared room.
     func lose(in directory: DataDirectory, keeping torn: Int) throws(StorageError) {
-        // The last one first: if this ends half-way, no segment is missing between others.
+        // Remove the newest segment first, so that an interruption leaves no gap between segments.
         for segment in begun.reversed() {
             let name = directory.file(of: segment)
             // The segment may have been removed already.

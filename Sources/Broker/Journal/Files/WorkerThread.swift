@@ -68,7 +68,7 @@ final class WorkerThread: @unchecked Sendable {
         thread.deallocate()
     }
 
-    /// Adds work.
+    /// Queues a closure to run on the thread after all earlier ones.
     func run(_ step: @escaping @Sendable () -> Void) {
         pthread_mutex_lock(shared.mutex)
         shared.work.append(step)

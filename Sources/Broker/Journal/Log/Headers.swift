@@ -3,14 +3,14 @@ internal import WarrenBasics
 
 /// The beginning of a batch. Numbers are little-endian.
 ///
-///     0   magic            4 octets
-///     4   checksum         4 octets   CRC-32C of everything behind it
-///     8   size             4 octets   of the batch, this header included; a multiple of 8
-///     12  records          4 octets
-///     16  segment          8 octets   so that a batch of another segment is recognised
-///     24  sequence         8 octets   counts batches; a gap is damage
-///     32  position         8 octets   of the journal, where the batch begins
-///     40  durable          8 octets   the position known to be durable when the batch was handed over
+///     0   magic            4 bytes
+///     4   checksum         4 bytes   CRC-32C of everything after it
+///     8   size             4 bytes   of the batch, this header included; a multiple of 8
+///     12  records          4 bytes
+///     16  segment          8 bytes   so that a batch of another segment is recognised
+///     24  sequence         8 bytes   counts batches; a gap is damage
+///     32  position         8 bytes   of the journal, where the batch begins
+///     40  durable          8 bytes   the position known to be durable when the batch was handed over
 struct BatchHeader {
     /// "WRNJ".
     static let magic: UInt32 = 0x4A4E_5257
@@ -60,9 +60,9 @@ extension BatchHeader {
 
 /// The beginning of a record. The payload follows, then zeros up to a multiple of 8.
 ///
-///     0   size             4 octets   of the payload
-///     4   kind             1 octet
-///     5   checksum         3 octets   of the payload alone, for a record that is read by itself; 0 in format 1
+///     0   size             4 bytes   of the payload
+///     4   kind             1 byte
+///     5   checksum         3 bytes   of the payload alone, for a record that is read by itself; 0 in format 1
 struct RecordHeader {
     static let byteCount = 8
 

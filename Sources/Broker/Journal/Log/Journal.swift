@@ -1,17 +1,17 @@
 /// A node's journal: records of everything that must outlive the node, in order, and how many of them are durable.
 ///
-/// The loop appends during a tick and flushes at its end. While one batch is being written the next gathers, so that
-/// one sync serves every queue, channel and transaction that came meanwhile. To wait for durability, remember
-/// ``appended`` and wait until ``durable`` reaches it.
+/// The loop appends during a tick and flushes at its end. While one batch is being written the next one collects
+/// records, so that one sync serves every queue, channel and transaction that came meanwhile. To wait for durability,
+/// remember ``appended`` and wait until ``durable`` reaches it.
 public struct Journal {
-    /// How much a segment holds, at least, before the next one is begun.
+    /// The size in bytes at which a segment is full and the next one is started.
     public static let segmentBytes = 32 << 20
 
     private let storage: any Storage
     private let segmentLimit: Int
-    /// Whether records are kept: where they are not, nothing need be appended.
+    /// Whether records are stored. If not, there is no need to append any.
     public let keepsBytes: Bool
-    /// The position behind the last record.
+    /// The position after the last record.
     public private(set) var appended: JournalPosition
     /// The position up to which all records are durable.
     public private(set) var durable: JournalPosition
@@ -50,8 +50,8 @@ public struct Journal {
         handedEnd = readable
     }
 
-    /// Adds a record to ``segment`` and returns the memory for its payload, valid until the next record is added. Only
-    /// if ``keepsBytes``.
+    /// Adds a record to ``segment`` and returns the memory for its payload, valid until the next record is added. Call
+    /// this only if ``keepsBytes`` is true.
     @inline(__always)
     public mutating func append(kind: UInt8, byteCount: Int) -> UnsafeMutableRawPointer {
         if gathering.isEmpty { beginBatch() }
@@ -90,7 +90,10 @@ public struct Journal {
     }
     private var handedBytes = 0
     /// Whether something is being written or waits to be.
-    public var isBusy: Bool { failure == nil && (isWriting || durable < appended) }
+    public var isBusy: Bool {
+        guard failure == nil else { return false }
+        return isWriting || durable < appended
+    }
     /// Everything up to here is durable or on its way to the storage.
     public var written: JournalPosition { isWriting ? handedOver : durable }
     private var handedOver = JournalPosition.zero
@@ -117,7 +120,7 @@ public struct Journal {
         return (storage, batch)
     }
 
-    /// Takes the storage's answer for the batch that was under way.
+    /// Records the result of writing the batch that was in flight.
     package mutating func completed(_ batch: JournalBatch, _ error: StorageError?) {
         isWriting = false
         batch.reset()

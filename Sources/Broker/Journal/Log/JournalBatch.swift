@@ -1,9 +1,11 @@
-/// Records that are written in one go and become durable together: a `BatchHeader`, then each record behind its
+/// Records that are written in one go and become durable together: a `BatchHeader`, then each record after its
 /// `RecordHeader`. The loop fills a batch and hands it to the thread that writes it.
 public final class JournalBatch: @unchecked Sendable {
     static let firstCapacity = 1 << 16
     /// No record is longer, not even one with the largest message.
     static let maxRecordBytes = 1 << 30
+    /// A batch that has grown beyond this size frees its memory when it is reset.
+    private static var maxRetainedBytes: Int { 1 << 24 }
 
     @exclusivity(unchecked) private(set) var memory: UnsafeMutableRawPointer
     @exclusivity(unchecked) private var capacity: Int
@@ -17,7 +19,7 @@ public final class JournalBatch: @unchecked Sendable {
     public internal(set) var segment: UInt64 = 0
     /// Where the batch begins in its segment.
     public internal(set) var offset = 0
-    /// The journal's position behind the batch.
+    /// The journal's position after the batch.
     public internal(set) var end = JournalPosition.zero
 
     init() {
@@ -90,7 +92,7 @@ public final class JournalBatch: @unchecked Sendable {
     func reset() {
         byteCount = BatchHeader.byteCount
         recordCount = 0
-        guard capacity > 1 << 24 else { return }
+        guard capacity > Self.maxRetainedBytes else { return }
         memory.deallocate()
         capacity = Self.firstCapacity
         memory = .allocate(byteCount: capacity, alignment: 8)

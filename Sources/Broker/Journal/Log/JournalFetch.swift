@@ -5,20 +5,18 @@ internal import CWarrenJournal
 /// The loop makes the request. The storage carries it out on a thread of its own, in as few reads as the locations
 /// allow, and hands the same object back. Each payload is checked against the checksum in its record's header.
 package final class JournalFetch: @unchecked Sendable {
-    /// Records so close to each other are read in one go, together with what lies between them.
+    /// Records that are at most this far apart are fetched in one read, together with the bytes between them.
     static let gapBytes = 8192
-    /// Most bytes in one read; a single record may be longer.
+    /// The maximum size of one read; a single record may be longer.
     static let spanBytes = 4 << 20
 
     /// One record.
     package struct Piece: Sendable {
-        /// Where it lies.
         package let location: JournalLocation
         /// About how many bytes its payload has; a wrong guess costs a second read.
         package let expectedBytes: Int
         fileprivate var found: Found?
 
-        /// A record at a location.
         package init(at location: JournalLocation, expectedBytes: Int) {
             self.location = location
             self.expectedBytes = max(0, expectedBytes)
@@ -34,11 +32,10 @@ package final class JournalFetch: @unchecked Sendable {
     package private(set) var pieces: [Piece]
     private var buffers: [[UInt8]] = []
 
-    /// A fetch of some records.
     package init(_ pieces: [Piece]) { self.pieces = pieces }
 
     /// Reads all records. `read` fills a buffer from an offset in a segment and returns the number of bytes read;
-    /// `describe` makes an error message of damage.
+    /// `describe` turns damage into an error message.
     package func carryOut(
         _ read: (_ segment: UInt64, _ offset: Int, UnsafeMutableRawBufferPointer) throws(StorageError) -> Int,
         describe: (JournalDamage) -> StorageError

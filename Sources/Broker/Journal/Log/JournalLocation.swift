@@ -4,7 +4,7 @@
 /// must change the location when compaction moves the record. Locations grow in the order of the log.
 @frozen
 public struct JournalLocation: Hashable, Comparable, BitwiseCopyable, Sendable {
-    /// The segment's number in the upper 32 bits, the byte in the lower; 0 is no place.
+    /// The segment's number in the upper 32 bits, and the offset in the lower 32 bits. 0 means no location.
     public let rawValue: UInt64
 
     /// The location that a raw value stands for.
@@ -18,7 +18,7 @@ public struct JournalLocation: Hashable, Comparable, BitwiseCopyable, Sendable {
         rawValue = segment << 32 | UInt64(truncatingIfNeeded: offset) & 0xFFFF_FFFF
     }
 
-    /// No place: segments are numbered from 1.
+    /// Stands for no location. Segments are numbered from 1, so no record has it.
     public static let none = JournalLocation(rawValue: 0)
 
     /// Number of the segment.
@@ -29,7 +29,7 @@ public struct JournalLocation: Hashable, Comparable, BitwiseCopyable, Sendable {
     @inlinable
     public var offset: Int { Int(truncatingIfNeeded: rawValue & 0xFFFF_FFFF) }
 
-    /// Earlier in the log is smaller.
+    /// Orders locations as they appear in the log.
     @inlinable
     public static func < (left: JournalLocation, right: JournalLocation) -> Bool { left.rawValue < right.rawValue }
 }

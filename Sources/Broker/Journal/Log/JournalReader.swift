@@ -2,7 +2,7 @@ internal import WarrenBasics
 
 /// The state of a journal after it has been read.
 package struct RecoveredJournal: Hashable, Sendable {
-    /// The position behind the last whole batch.
+    /// The position after the last whole batch.
     package var end = JournalPosition.zero
     /// The segment with the highest number; 0 where there is none.
     package var lastSegment: UInt64 = 0
@@ -17,14 +17,12 @@ package struct RecoveredJournal: Hashable, Sendable {
     package init() {}
 }
 
-/// A segment and the bytes in use of it.
+/// A segment and the number of its bytes that are in use.
 package struct SegmentSize: Hashable, Sendable {
     /// Segments are numbered from 1.
     package var segment: UInt64
-    /// Bytes in use.
     package var bytes: Int
 
-    /// A segment of so many bytes.
     package init(segment: UInt64, bytes: Int) {
         self.segment = segment
         self.bytes = bytes
@@ -40,7 +38,6 @@ package struct JournalDamage: Error, Hashable, Sendable, CustomStringConvertible
     /// What is wrong with the batch.
     package var reason: String
 
-    /// What is wrong, and where.
     package init(segment: UInt64, offset: Int, reason: String) {
         self.segment = segment
         self.offset = offset
@@ -75,9 +72,9 @@ extension JournalRecord {
     }
 }
 
-/// Reads segments in order and gives out their records. It takes only bytes, so that tests can try any.
+/// Reads segments in order and yields their records. It does no I/O, so tests can pass it any bytes.
 ///
-/// A batch is written only when all before it are durable. So unreadable bytes with no whole batch behind them are the
+/// A batch is written only when all before it are durable. So unreadable bytes with no whole batch after them are the
 /// torn end of the journal. They are damage if a whole batch follows, or if a batch says that more was durable.
 package struct JournalReader {
     private(set) var recovered = RecoveredJournal()
@@ -112,7 +109,7 @@ package struct JournalReader {
                 continue
             case .none(let reason): problem = reason
             }
-            // A rest of zeros is prepared room that was never used.
+            // Trailing zeros are preallocated space that was never used.
             if Self.isZero(bytes, from: offset) { break }
             let damage = JournalDamage(segment: segment, offset: offset, reason: problem)
             guard let next = nextBatch(after: offset, of: bytes, segment) else {
@@ -189,41 +186,42 @@ package struct JournalReader {
         of header: BatchHeader, at offset: Int, of bytes: UnsafeRawBufferPointer, _ segment: UInt64,
         _ visit: (JournalRecord) -> Void
     ) {
-        var place = offset + BatchHeader.byteCount
+        var cursor = offset + BatchHeader.byteCount
         let throughBatch = UnsafeRawBufferPointer(rebasing: bytes[..<(offset + header.batchBytes)])
         for _ in 0..<header.recordCount {
-            guard let record = JournalRecord(in: throughBatch, at: place, of: segment) else { return }
+            guard let record = JournalRecord(in: throughBatch, at: cursor, of: segment) else { return }
             visit(record)
-            place += RecordHeader(payloadBytes: record.payload.count, kind: record.kind).recordBytes
+            cursor += RecordHeader(payloadBytes: record.payload.count, kind: record.kind).recordBytes
         }
     }
 
-    /// The next whole batch of the segment behind a place.
+    /// The offset of the segment's next whole batch after `offset`.
     ///
     /// A client's message may hold bytes that look like a batch. So a batch counts only if it names its own position in
-    /// the journal, which no client knows, because a journal begins at a random one. Other places cost no checksum.
+    /// the journal, which no client knows, because a journal begins at a random one. This also avoids computing a
+    /// checksum at other offsets.
     private func nextBatch(after offset: Int, of bytes: UnsafeRawBufferPointer, _ segment: UInt64) -> Int? {
-        var place = offset + 8
-        while place + BatchHeader.byteCount <= bytes.count {
-            if let header = BatchHeader(bytes, at: place),
-                expected.map({ header.position == $0 &+ UInt64(place - offset) }) ?? true,
-                case .whole = batch(at: place, of: bytes, segment)
+        var cursor = offset + 8
+        while cursor + BatchHeader.byteCount <= bytes.count {
+            if let header = BatchHeader(bytes, at: cursor),
+                expected.map({ header.position == $0 &+ UInt64(cursor - offset) }) ?? true,
+                case .whole = batch(at: cursor, of: bytes, segment)
             {
-                return place
+                return cursor
             }
-            place += 8
+            cursor += 8
         }
         return nil
     }
 
-    /// Whether there are nothing but zeros from a place on.
+    /// Whether all bytes from `offset` to the end are zero.
     static func isZero(_ bytes: UnsafeRawBufferPointer, from offset: Int) -> Bool {
-        var place = offset
+        var cursor = offset
         // Word by word, because prepared room is megabytes of zeros.
-        while place + 8 <= bytes.count {
-            if bytes.loadUnaligned(fromByteOffset: place, as: UInt64.self) != 0 { return false }
-            place += 8
+        while cursor + 8 <= bytes.count {
+            if bytes.loadUnaligned(fromByteOffset: cursor, as: UInt64.self) != 0 { return false }
+            cursor += 8
         }
-        return bytes[place...].allSatisfy { $0 == 0 }
+        return bytes[cursor...].allSatisfy { $0 == 0 }
     }
 }

@@ -1,6 +1,5 @@
 /// All records of one segment, read back so that compaction can write the needed ones again.
 package final class SegmentContents: @unchecked Sendable {
-    /// The segment.
     package let segment: UInt64
     private var bytes: [UInt8] = []
     /// Where each record's header begins.
@@ -11,7 +10,7 @@ package final class SegmentContents: @unchecked Sendable {
     /// Makes empty contents, to be filled by `carryOut`.
     package init(segment: UInt64) { self.segment = segment }
 
-    /// Reads the segment: `read` returns all its bytes in use, `describe` makes an error message of damage.
+    /// Reads the segment: `read` returns all its bytes in use, `describe` turns damage into an error message.
     package func carryOut(
         _ read: () throws(StorageError) -> [UInt8], describe: (JournalDamage) -> StorageError
     ) {

@@ -1,7 +1,7 @@
 /// The storage of a journal's bytes.
 ///
-/// No call waits. Each answer is a callback on the caller's loop: a disk answers from another thread, the simulator
-/// when its seed says so, and memory at once.
+/// No call waits. Each answer is a callback on the caller's loop: a disk answers from another thread, the simulator at
+/// a time chosen by its seed, and memory at once.
 package protocol Storage: AnyObject {
     /// Whether bytes are kept at all. If not, no records need be made.
     var keepsBytes: Bool { get }
@@ -9,9 +9,9 @@ package protocol Storage: AnyObject {
     /// Bytes that may still be written; nil if unknown or unlimited.
     var freeBytes: Int? { get }
 
-    /// Writes a batch behind what its segment holds (offset 0 begins a new segment) and makes it durable, then calls
-    /// `completed` once on the caller's loop. Only one batch is written at a time. After a failure nothing more is
-    /// written, because the state of the disk is unknown.
+    /// Appends a batch to its segment (offset 0 begins a new segment) and makes it durable, then calls `completed` once
+    /// on the caller's loop. Only one batch is written at a time. After a failure nothing more is written, because the
+    /// state of the disk is unknown.
     func write(_ batch: JournalBatch, completed: @escaping (StorageError?) -> Void)
 
     /// Removes a segment whose records are no longer needed.
@@ -38,7 +38,6 @@ package struct StorageError: Error, Hashable, Sendable, CustomStringConvertible 
     /// One or two sentences for a person.
     package let description: String
 
-    /// An error in words.
     package init(_ description: String, isFull: Bool = false) {
         self.description = description
         self.isFull = isFull

@@ -1,7 +1,7 @@
 internal import WarrenPOSIX
 
-/// Large pieces of memory directly from the system, which gets them back as soon as they are freed. An allocator would
-/// keep freed megabytes for later use, and the process would never look smaller.
+/// Large blocks of memory that are mapped directly from the operating system, and returned to it as soon as they are
+/// freed. An allocator would keep freed blocks for reuse, and the process would never shrink.
 enum AnonymousMemory {
     /// Zero-filled memory, page-aligned. If the system has no memory left, the process ends.
     static func allocate(_ byteCount: Int) -> UnsafeMutableRawPointer {

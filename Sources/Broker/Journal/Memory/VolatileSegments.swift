@@ -141,7 +141,7 @@ public final class VolatileSegments {
         if segments[previous].live == 0 { close(previous) }
     }
 
-    /// Whether little else is left in the record's segment.
+    /// Whether less than a quarter of the record's segment is still in use, so that the record is worth relocating.
     public func isLone(_ record: RecordPosition) -> Bool {
         let slot = record.segment
         return slot != active && slot != relocationSlot && segments[slot].live < segments[slot].capacity / 4

@@ -20,10 +20,10 @@ final class ChangeSignal: Sendable {
     }
 
     /// Waits until the condition is true.
-    func wait(until isSo: @Sendable () -> Bool) async {
+    func wait(until condition: @Sendable () -> Bool) async {
         while true {
             let version = state.withLock { $0.version }
-            if isSo() { return }
+            if condition() { return }
             await withCheckedContinuation { continuation in
                 let isLate = state.withLock { state in
                     guard state.version == version else { return true }
@@ -36,7 +36,7 @@ final class ChangeSignal: Sendable {
     }
 }
 
-/// Lets one operation in at a time, in order of arrival.
+/// A lock for async code. Waiting tasks acquire it in order of arrival.
 final class AsyncLock: Sendable {
     private struct State {
         var isTaken = false

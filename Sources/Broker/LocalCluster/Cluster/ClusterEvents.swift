@@ -6,7 +6,7 @@ internal import WarrenManagementModel
 /// Events of a cluster's nodes and links, as seen from outside the nodes.
 final class ClusterEvents: Sendable {
     private let events = Mutex<[ClusterTimeline.Event]>([])
-    /// Most events kept; the oldest is dropped first.
+    /// The maximum number of events that are kept; the oldest is dropped first.
     private static let maxCount = 1024
 
     /// The time on the clock of all nodes.

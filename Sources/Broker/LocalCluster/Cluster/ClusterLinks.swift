@@ -6,6 +6,7 @@ final class ClusterLinks: Sendable {
         /// The numbers of the nodes at its ends, the lower one first.
         let ends: (UInt32, UInt32)
         var isCut = false
+        /// The injected delay in nanoseconds.
         var delay: UInt64 = 0
         var isOpen = false
     }
@@ -16,22 +17,21 @@ final class ClusterLinks: Sendable {
         var lastOpening: UInt64 = 0
     }
 
-    private let mailboxes: [Mailbox]
+    private let inboxes: [PeerInbox]
     private let state: Mutex<State>
 
-    /// The links between the nodes with these mailboxes; no node runs yet.
-    init(_ mailboxes: [Mailbox]) {
-        self.mailboxes = mailboxes
-        let count = UInt32(mailboxes.count)
+    /// The links between the nodes with these inboxes; no node runs yet.
+    init(_ inboxes: [PeerInbox]) {
+        self.inboxes = inboxes
+        let count = UInt32(inboxes.count)
         let pairs = (1...count).flatMap { low in (low..<count).map { (low, $0 + 1) } }
         state = Mutex(
-            State(links: pairs.map { Link(ends: $0) }, isAlive: Array(repeating: false, count: mailboxes.count)))
+            State(links: pairs.map { Link(ends: $0) }, isAlive: Array(repeating: false, count: inboxes.count)))
     }
 
-    /// All links as they are.
     var all: [Link] { state.withLock { $0.links } }
 
-    private func end(_ number: UInt32) -> (UInt32, Mailbox) { (number, mailboxes[Int(number) - 1]) }
+    private func end(_ number: UInt32) -> (UInt32, PeerInbox) { (number, inboxes[Int(number) - 1]) }
 
     // MARK: Nodes
 
@@ -39,61 +39,62 @@ final class ClusterLinks: Sendable {
     func started(_ number: UInt32) {
         state.withLock { state in
             state.isAlive[Int(number) - 1] = true
-            for place in state.links.indices { settle(place, &state) }
+            for index in state.links.indices { updateOpenState(index, &state) }
         }
     }
 
-    /// A node has ended: closes its links, so that the other nodes see it at once. `inOrder`: it was shut down.
+    /// A node has ended: closes its links, so that the other nodes see it at once. `inOrder` is true if the node was
+    /// shut down gracefully.
     func ended(_ number: UInt32, inOrder: Bool = false) {
         state.withLock { state in
             state.isAlive[Int(number) - 1] = false
-            for place in state.links.indices { settle(place, &state, stopped: inOrder ? number : nil) }
+            for index in state.links.indices { updateOpenState(index, &state, stopped: inOrder ? number : nil) }
         }
-        mailboxes[Int(number) - 1].clear()
+        inboxes[Int(number) - 1].clear()
     }
 
     // MARK: Faults
 
-    /// Cuts, slows or mends the links that match.
+    /// Cuts, slows or heals the links that match.
     func change(_ matches: (Link) -> Bool, _ body: (inout Link) -> Void) {
         state.withLock { state in
-            for place in state.links.indices where matches(state.links[place]) {
-                let before = state.links[place].delay
-                body(&state.links[place])
-                let link = state.links[place]
+            for index in state.links.indices where matches(state.links[index]) {
+                let before = state.links[index].delay
+                body(&state.links[index])
+                let link = state.links[index]
                 if link.isOpen, link.delay != before {
-                    Mailbox.delay(end(link.ends.0), end(link.ends.1), by: link.delay)
+                    PeerInbox.delay(end(link.ends.0), end(link.ends.1), by: link.delay)
                 }
-                settle(place, &state)
+                updateOpenState(index, &state)
             }
         }
     }
 
-    /// Too many bytes wait on a link: closes it and opens it again.
+    /// Resets a link on which too many bytes are waiting, by closing and reopening it.
     func overflowed(_ one: UInt32, _ other: UInt32) {
         state.withLock { state in
-            for place in state.links.indices where state.links[place].has(one, other) {
-                guard state.links[place].isOpen else { continue }
-                close(place, &state)
-                settle(place, &state)
+            for index in state.links.indices where state.links[index].has(one, other) {
+                guard state.links[index].isOpen else { continue }
+                close(index, &state)
+                updateOpenState(index, &state)
             }
         }
     }
 
     /// Opens the link if both nodes run and it is not cut; closes it otherwise.
-    private func settle(_ place: Int, _ state: inout State, stopped: UInt32? = nil) {
-        let link = state.links[place]
+    private func updateOpenState(_ index: Int, _ state: inout State, stopped: UInt32? = nil) {
+        let link = state.links[index]
         let isWanted = !link.isCut && state.isAlive[Int(link.ends.0) - 1] && state.isAlive[Int(link.ends.1) - 1]
         guard isWanted != link.isOpen else { return }
-        guard isWanted else { return close(place, &state, stopped: stopped) }
+        guard isWanted else { return close(index, &state, stopped: stopped) }
         state.lastOpening += 1
-        state.links[place].isOpen = true
-        Mailbox.open(end(link.ends.0), end(link.ends.1), opening: state.lastOpening, delay: link.delay)
+        state.links[index].isOpen = true
+        PeerInbox.open(end(link.ends.0), end(link.ends.1), opening: state.lastOpening, delay: link.delay)
     }
 
-    private func close(_ place: Int, _ state: inout State, stopped: UInt32? = nil) {
-        state.links[place].isOpen = false
-        Mailbox.close(end(state.links[place].ends.0), end(state.links[place].ends.1), stopped: stopped)
+    private func close(_ index: Int, _ state: inout State, stopped: UInt32? = nil) {
+        state.links[index].isOpen = false
+        PeerInbox.close(end(state.links[index].ends.0), end(state.links[index].ends.1), stopped: stopped)
     }
 }
 

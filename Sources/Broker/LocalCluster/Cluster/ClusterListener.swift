@@ -23,15 +23,15 @@ final class ClusterListener {
     private let eventLoop: any EventLoop
     private var channel: (any NIOCore.Channel)?
     private var isOpening = false
-    /// The driver whose connections come in; nil while the port is to be closed.
+    /// The driver that receives the accepted connections. It is nil while the port should be closed.
     private var driver: NodeDriver?
     /// Called after the port was opened or closed, or could not be opened.
     var changed: () -> Void = {}
-    /// Why the last try to open the port has failed.
+    /// Why the last attempt to open the port failed.
     private(set) var failure: ListenError?
 
     /// Delay before opening a port is tried again.
-    private static let retry = TimeAmount.seconds(1)
+    private static let retryDelay = TimeAmount.seconds(1)
 
     init(_ port: NodePort, on eventLoop: any EventLoop) {
         self.port = port
@@ -43,10 +43,10 @@ final class ClusterListener {
     /// Opens the port for a driver's node, or closes it with nil; an opening in progress is finished first.
     func serve(_ driver: NodeDriver?) {
         self.driver = driver
-        settle()
+        updatePort()
     }
 
-    private func settle() {
+    private func updatePort() {
         if let driver, channel == nil, !isOpening { return open(driver) }
         guard driver == nil, let closing = channel else { return }
         channel = nil
@@ -72,7 +72,7 @@ final class ClusterListener {
             // The node may have ended meanwhile, or been started again.
             guard driver === opened else {
                 channel.close(promise: nil)
-                return settle()
+                return updatePort()
             }
             self.channel = channel
             failure = nil
@@ -81,7 +81,7 @@ final class ClusterListener {
             failure = ListenError(host: port.reserved.host, port: port.reserved.port, error)
             changed()
             let bound = NIOLoopBound(self, eventLoop: eventLoop)
-            eventLoop.scheduleTask(in: Self.retry) { bound.value.settle() }
+            eventLoop.scheduleTask(in: Self.retryDelay) { bound.value.updatePort() }
         }
     }
 }

@@ -4,7 +4,7 @@ internal import WarrenJournal
 
 /// Options of a cluster that runs in this process.
 package struct ClusterOptions: Sendable {
-    /// Most nodes there may be.
+    /// The maximum number of nodes in a cluster.
     package static let maxNodes = 7
 
     /// Nodes, 2 to ``maxNodes``. More than half of them must be up for any to serve.
@@ -13,7 +13,7 @@ package struct ClusterOptions: Sendable {
     package var host: String
     /// AMQP port of the first node; node `k` has this one plus `k - 1`. 0 means any free one for each, nil none.
     package var port: Int?
-    /// Likewise the first node's port for AMQP over TLS.
+    /// The first node's port for AMQP over TLS. The other nodes count up from it, as for ``port``.
     package var amqps: AMQPSPort?
     /// Holds a directory with the durable state of each node. Nil for a temporary one that is removed at the end; even
     /// there, synced data survives the crash of a node.
@@ -21,7 +21,7 @@ package struct ClusterOptions: Sendable {
     /// Whether users may inject faults through the endpoints.
     package var allowsFaults: Bool
 
-    /// Three nodes on free ports of this machine, in a temporary directory, unless told otherwise.
+    /// By default there are three nodes on free local ports, with a temporary data directory.
     package init(
         nodes: Int = 3, host: String = "127.0.0.1", port: Int? = 0, amqps: AMQPSPort? = nil, data: DataOptions? = nil,
         allowsFaults: Bool = false
@@ -40,9 +40,9 @@ package struct ClusterOptions: Sendable {
 
 extension ClusterOptions {
     /// Reserves the ports of the node with this index from 0. Throws `ListenError` if one is taken.
-    func reservePorts(of place: Int) throws -> [NodePort] {
+    func reservePorts(of index: Int) throws -> [NodePort] {
         func reserve(_ first: Int) throws -> ReservedPort {
-            try ReservedPort(host: host, port: first == 0 ? 0 : first + place)
+            try ReservedPort(host: host, port: first == 0 ? 0 : first + index)
         }
         var ports: [NodePort] = []
         if let port { ports.append(NodePort(reserved: try reserve(port), tls: nil)) }
@@ -52,7 +52,7 @@ extension ClusterOptions {
 }
 
 /// Settings that all nodes of a cluster share.
-struct ClusterNodeSettings: @unchecked Sendable {
+struct LocalNodeSettings: @unchecked Sendable {
     /// The configuration of each node, except for its name and seed. It has no storage.
     let template: NodeConfiguration
     let names: [String]

@@ -3,30 +3,30 @@ internal import WarrenEngine
 /// One node's ends of its links: delivers received parcels to the node and sends the node's bytes to its peers.
 final class LinkEnds: ClusterTransport {
     private let number: UInt32
-    private let mailboxes: [Mailbox]
+    private let inboxes: [PeerInbox]
     private let links: ClusterLinks
     private let clock: () -> Instant
     /// For each peer, the opening number of the link as this node knows it; 0 while the link is closed.
     private var openings: [UInt64]
 
-    init(_ number: UInt32, _ mailboxes: [Mailbox], _ links: ClusterLinks, clock: @escaping () -> Instant) {
+    init(_ number: UInt32, _ inboxes: [PeerInbox], _ links: ClusterLinks, clock: @escaping () -> Instant) {
         self.number = number
-        self.mailboxes = mailboxes
+        self.inboxes = inboxes
         self.links = links
         self.clock = clock
-        openings = Array(repeating: 0, count: mailboxes.count)
+        openings = Array(repeating: 0, count: inboxes.count)
     }
 
     func send(_ bytes: UnsafeRawBufferPointer, to peer: UInt32) {
-        let place = Int(peer) - 1
-        let outcome = mailboxes[place].post(
-            bytes, from: number, opening: openings[place], now: clock().nanoseconds)
+        let index = Int(peer) - 1
+        let outcome = inboxes[index].post(
+            bytes, from: number, opening: openings[index], now: clock().nanoseconds)
         if outcome == .full { links.overflowed(number, peer) }
     }
 
     /// Delivers the parcels that are due to the node; returns when the next one is due.
     func deliver(to node: Node, now: Instant) -> Instant? {
-        let (parcels, next) = mailboxes[Int(number) - 1].dequeue(now: now.nanoseconds)
+        let (parcels, next) = inboxes[Int(number) - 1].dequeue(now: now.nanoseconds)
         for parcel in parcels {
             switch parcel.content {
             case .bytes(let bytes):

@@ -1,12 +1,12 @@
 internal import Foundation
 
-/// Blocks the thread of a paused node. The thread runs only the steps given to `letDo`, until one lets it go on.
+/// Blocks the thread of a paused node. The thread runs only the steps given to `run`, until one of them resumes it.
 final class PauseGate: @unchecked Sendable {
     private let condition = NSCondition()
-    /// Guarded by the condition. A step returns whether the thread may go on.
+    /// Guarded by the condition. A step returns whether the thread may resume.
     private var steps: [() -> Bool] = []
 
-    /// Blocks the calling thread until a step lets it go on.
+    /// Blocks the calling thread until a step resumes it.
     func hold() {
         while true {
             condition.lock()
@@ -25,7 +25,7 @@ final class PauseGate: @unchecked Sendable {
     }
 
     /// Runs one step on the blocked thread.
-    func letDo(_ step: @escaping @Sendable () -> Bool) {
+    func run(_ step: @escaping @Sendable () -> Bool) {
         condition.lock()
         steps.append(step)
         condition.signal()

@@ -1,6 +1,6 @@
 internal import Synchronization
 
-/// Questions to a node's loop that have no answer yet. When the node dies or pauses, the callers get nil instead of
+/// Requests to a node's event loop that have no reply yet. When the node dies or pauses, the callers get nil instead of
 /// waiting forever.
 final class PendingAsks: Sendable {
     private struct State {

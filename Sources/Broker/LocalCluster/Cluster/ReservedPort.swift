@@ -55,7 +55,7 @@ package final class ReservedPort: Sendable {
             $0.withMemoryRebound(to: sockaddr.self, capacity: 1) { getsockname(socket, $0, &size) }
         }
         guard result == 0 else { return nil }
-        // IPv4 and IPv6 addresses both hold the port after the two octets of the address family.
+        // IPv4 and IPv6 addresses both hold the port after the two bytes of the address family.
         return withUnsafeBytes(of: storage) { Int(UInt16(bigEndian: $0.load(fromByteOffset: 2, as: UInt16.self))) }
     }
 }

@@ -24,20 +24,20 @@ extension RunningCluster: FaultInjecting {
     /// A dead node can be isolated, and its links can be cut: this takes effect when it starts. `restart` returns when
     /// the node has read its directory; `nodeServing` on the timeline says when clients can connect.
     package func inject(_ fault: Fault) async throws(EndpointError) {
-        await turnstile.enter()
-        defer { turnstile.leave() }
+        await changeLock.enter()
+        defer { changeLock.leave() }
         switch fault {
         case .node(let name, let fault): try await inject(fault, into: node(name))
         case .link(let one, let other, let fault): try inject(fault, into: node(one), node(other))
         }
     }
 
-    private func node(_ name: String) throws(EndpointError) -> ClusterNode {
+    private func node(_ name: String) throws(EndpointError) -> LocalNode {
         guard let node = nodes.first(where: { $0.name == name }) else { throw .notFound("node '\(name)'") }
         return node
     }
 
-    private func inject(_ fault: NodeFault, into node: ClusterNode) async throws(EndpointError) {
+    private func inject(_ fault: NodeFault, into node: LocalNode) async throws(EndpointError) {
         let phase = node.state.phase
         func refuse(_ reason: String) -> EndpointError { .refused("\(fault.rawValue) \(node.name)", reason: reason) }
         switch fault {
@@ -61,14 +61,14 @@ extension RunningCluster: FaultInjecting {
             links.change({ $0.has(node.number) }, { $0.isCut = true })
             timeline.note(.cut, node.name, fault: .node(node.name, fault))
         case .heal:
-            links.change({ $0.has(node.number) }, { $0.mend() })
+            links.change({ $0.has(node.number) }, { $0.heal() })
             timeline.note(.healed, node.name, fault: .node(node.name, fault))
         case .restart:
             try await restart(node, refuse)
         }
     }
 
-    private func restart(_ node: ClusterNode, _ refuse: (String) -> EndpointError) async throws(EndpointError) {
+    private func restart(_ node: LocalNode, _ refuse: (String) -> EndpointError) async throws(EndpointError) {
         do {
             if node.state.phase != .dead {
                 timeline.note(.nodeDown, node.name, fault: .node(node.name, .restart), text: "stopped")
@@ -81,17 +81,17 @@ extension RunningCluster: FaultInjecting {
     }
 
     private func inject(
-        _ fault: LinkFault, into one: ClusterNode, _ other: ClusterNode
+        _ fault: LinkFault, into one: LocalNode, _ other: LocalNode
     ) throws(EndpointError) {
         let between = "\(one.name) – \(other.name)"
-        guard one.exact != other.exact else {
+        guard one !== other else {
             throw .refused("\(fault.rawValue) the link \(between)", reason: "a link has two ends")
         }
         links.change({ $0.has(one.number, other.number) }) { link in
             switch fault {
             case .cut: link.isCut = true
             case .slow: link.delay = UInt64(LinkFault.slowMilliseconds) * 1_000_000
-            case .heal: link.mend()
+            case .heal: link.heal()
             }
         }
         let text = fault == .slow ? "the link to \(other.name): slow" : "the link to \(other.name)"
@@ -101,19 +101,20 @@ extension RunningCluster: FaultInjecting {
 
 extension ClusterLinks.Link {
     /// Removes the cut and the delay.
-    fileprivate mutating func mend() {
+    fileprivate mutating func heal() {
         isCut = false
         delay = 0
     }
 }
 
-extension ClusterNode.View {
+extension LocalNode.View {
     /// The state as users see it.
     var fault: NodeState {
         switch phase {
         case .dead: wasStopped ? .stopped : .crashed
         case .paused: .paused
-        case .running: isServing ? .running : isInMinority ? .minority : .starting
+        case .running where isServing: .running
+        case .running: isInMinority ? .minority : .starting
         }
     }
 }

@@ -15,8 +15,8 @@ extension RunningCluster: TimelineRecording {
         guard queues.count <= ClusterTimeline.watchedMax else {
             throw .refused("the watch", reason: "at most \(ClusterTimeline.watchedMax) queues are watched")
         }
-        await watchTurnstile.enter()
-        defer { watchTurnstile.leave() }
+        await watchLock.enter()
+        defer { watchLock.leave() }
         for node in nodes { await node.watch(queues) }
         let now = ClusterEvents.now
         watchedSince.withLock { since in
@@ -84,8 +84,8 @@ extension RunningCluster: TimelineRecording {
     /// Describes each watched queue as the best-informed node sees it.
     private func describe(_ ids: [QueueID], in views: [View]) -> [ClusterTimeline.Queue] {
         let running = nodes.filter { $0.state.phase == .running }
-        return ids.enumerated().map { place, id in
-            let views = views.compactMap { view in view.queues[place].map { (node: view.node, queue: $0) } }
+        return ids.enumerated().map { index, id in
+            let views = views.compactMap { view in view.queues[index].map { (node: view.node, queue: $0) } }
             // The leader is the first to know that it leads; a node without a replica of a quorum queue never knows the
             // leader.
             let best =
@@ -107,25 +107,24 @@ extension RunningCluster: TimelineRecording {
         let all = readings.flatMap(\.events).sorted {
             ($0.event.at, $0.event.node) < ($1.event.at, $1.event.node)
         }
-        for (place, seen) in all.enumerated() {
+        for (index, seen) in all.enumerated() {
             let event = seen.event
             if event.kind == .leaderLost {
-                // A disconnected node reported the leader as lost, but it still leads, without a new election.
+                // Skip the report of a disconnected node if the leader still leads and no election followed.
                 let leader =
                     event.queue == nil
                     ? metadataLeader
                     : queues.first { $0.name.exact == event.queue.exact && $0.vhost.exact == event.vhost.exact }?.leader
-                let isElected = all[place...].contains {
-                    $0.event.kind == .leaderElected && $0.event.queue.exact == event.queue.exact
-                        && $0.event.vhost.exact == event.vhost.exact
+                let isElected = all[index...].contains {
+                    $0.event.kind == .leaderElected && $0.event.hasSameQueue(as: event)
                 }
                 if leader == event.node, !isElected { continue }
             }
-            let same = merged.lastIndex {
-                event.kind == .leaderLost && $0.event.kind == .leaderLost && $0.event.queue.exact == event.queue.exact
-                    && $0.event.vhost.exact == event.vhost.exact && $0.event.node == event.node
-                    && $0.event.term == event.term
-                    && event.at - $0.event.at < sameLossSpan
+            let same = merged.lastIndex { earlier, _ in
+                guard event.kind == .leaderLost, earlier.kind == .leaderLost else { return false }
+                let isSameLeader =
+                    earlier.hasSameQueue(as: event) && earlier.node == event.node && earlier.term == event.term
+                return isSameLeader && event.at - earlier.at < sameLossMilliseconds
             }
             if let same {
                 merged[same].waiting += seen.waitingPublishes
@@ -144,7 +143,7 @@ extension RunningCluster: TimelineRecording {
         return whole.sorted { ($0.at, $0.node) < ($1.at, $1.node) }
     }
 
-    /// Availability of classic queues on a single node: they go and come back with it.
+    /// Derives the events of unreplicated classic queues, which are unavailable while their home node is down.
     private static func consequences(
         of events: [ClusterTimeline.Event], for queues: [ClusterTimeline.Queue]
     ) -> [ClusterTimeline.Event] {
@@ -166,14 +165,20 @@ extension RunningCluster: TimelineRecording {
         }
     }
 
-    /// Nodes that report a lost leader within this time mean the same loss, milliseconds.
-    private static let sameLossSpan = 5_000.0
+    /// Reports of a lost leader that are less than this far apart refer to the same loss.
+    private static let sameLossMilliseconds = 5_000.0
 }
 
-extension ClusterNode {
+extension LocalNode {
     /// The node's recorded events and confirms, even while it is paused or dead.
     func reading(from start: Instant, to now: Instant) async -> TimelineReading {
         await onLoop { [self] in recorder.reading(from: start, to: now) }
+    }
+}
+
+extension ClusterTimeline.Event {
+    fileprivate func hasSameQueue(as other: ClusterTimeline.Event) -> Bool {
+        queue.exact == other.queue.exact && vhost.exact == other.vhost.exact
     }
 }
 
@@ -181,6 +186,6 @@ extension ClusterTimeline.Queue {
     /// Adds the confirms of another node.
     fileprivate mutating func add(_ counts: [Int]) {
         if confirms.isEmpty { return confirms = counts }
-        for place in confirms.indices where counts.indices.contains(place) { confirms[place] += counts[place] }
+        for index in confirms.indices where counts.indices.contains(index) { confirms[index] += counts[index] }
     }
 }

@@ -19,16 +19,16 @@ internal import WarrenManagementModel
 /// Nodes serve only while a majority is up and linked. A node in a minority closes its port and its clients'
 /// connections until it is part of a majority again.
 package final class RunningCluster: Sendable {
-    let nodes: [ClusterNode]
+    let nodes: [LocalNode]
     let links: ClusterLinks
-    let mailboxes: [Mailbox]
+    let inboxes: [PeerInbox]
     let options: ClusterOptions
     let timeline = ClusterEvents()
-    /// One change of the cluster at a time.
-    let turnstile = AsyncLock()
+    /// Serializes changes to the cluster.
+    let changeLock = AsyncLock()
     let changes = ChangeSignal()
     private let directory: ClusterDirectory
-    private let temporary: TemporaryDirectory?
+    private let temporary: TemporaryDataDirectory?
     private let hasStopped = Mutex(false)
     /// Whether all nodes have served once. Later starts are requested by a user, so the timeline marks them as
     /// injected.
@@ -39,8 +39,8 @@ package final class RunningCluster: Sendable {
     private let trouble: @Sendable (String) -> Void
     /// Counts messages on the client side, for the timeline.
     let clients = Mutex<(@Sendable () -> ClusterTimeline.Clients)?>(nil)
-    /// One change of the watched queues at a time, so that all nodes watch the same ones.
-    let watchTurnstile = AsyncLock()
+    /// Serializes changes to the watched queues, so that all nodes watch the same ones.
+    let watchLock = AsyncLock()
     /// Since when all nodes have recorded the confirms of each watched queue.
     let watchedSince = Mutex<[QueueID: Instant]>([:])
     private let summaries = Mutex<[RecoverySummary]>([])
@@ -50,25 +50,25 @@ package final class RunningCluster: Sendable {
     ) throws {
         self.options = options
         self.trouble = trouble
-        temporary = options.data == nil ? try TemporaryDirectory() : nil
+        temporary = options.data == nil ? try TemporaryDataDirectory() : nil
         let data = options.data ?? DataOptions(path: temporary?.path ?? "")
         do {
             var template = template
             if options.data == nil { template.segmentBytes = min(template.segmentBytes, Self.temporarySegmentBytes) }
             directory = try ClusterDirectory(
-                path: data.path, members: options.names.map(ClusterNodeSettings.directoryName))
-            let settings = ClusterNodeSettings(
+                path: data.path, members: options.names.map(LocalNodeSettings.directoryName))
+            let settings = LocalNodeSettings(
                 template: template, names: options.names, directory: directory, data: data)
-            nodes = try options.names.enumerated().map { place, name in
-                ClusterNode(
-                    UInt32(place + 1), name: name, ports: try options.reservePorts(of: place), settings: settings)
+            nodes = try options.names.enumerated().map { index, name in
+                LocalNode(
+                    UInt32(index + 1), name: name, ports: try options.reservePorts(of: index), settings: settings)
             }
         } catch {
             temporary?.remove()
             throw error
         }
-        mailboxes = nodes.map { node in Mailbox(nodes: options.nodes) { [unowned node] in node.wake() } }
-        links = ClusterLinks(mailboxes)
+        inboxes = nodes.map { node in PeerInbox(nodes: options.nodes) { [unowned node] in node.wake() } }
+        links = ClusterLinks(inboxes)
     }
 
     /// A temporary cluster does not need the disk space of large segments.
@@ -120,20 +120,20 @@ package final class RunningCluster: Sendable {
         return cluster
     }
 
-    /// Throws if half of the nodes or more have lost what the cluster has agreed upon: they have no vote, so the others
-    /// would wait for a majority for ever.
+    /// Throws if half of the nodes or more have lost the cluster's metadata. They cannot vote, so the others would wait
+    /// for a majority forever.
     private func checkMajority() throws(StorageError) {
         let lost = zip(options.names, recovered).filter { $1.lostMetadata > 0 }
         guard 2 * lost.count >= options.nodes else { return }
-        let names = lost.map { ClusterNodeSettings.directoryName($0.0) }.joined(separator: ", ")
+        let names = lost.map { LocalNodeSettings.directoryName($0.0) }.joined(separator: ", ")
         throw StorageError(
             "\(directory.path) cannot be started: a damaged node gets what the cluster has agreed upon from the others, and for "
                 + "that more than half must be whole. Restore from a copy: \(names).")
     }
 
     /// Subscribes to a node's state changes and disk failures.
-    private func watch(_ node: ClusterNode) {
-        node.changed = { [unowned self, unowned node] before, now in noticed(node, before, now) }
+    private func watch(_ node: LocalNode) {
+        node.changed = { [unowned self, unowned node] before, now in nodeChanged(node, before, now) }
         node.diskFailed = { [weak self, unowned node] error in
             guard let self else { return }
             trouble("\(node.name): \(error.description)")
@@ -143,19 +143,19 @@ package final class RunningCluster: Sendable {
 
     /// Starts a node.
     func begin(
-        _ node: ClusterNode, progress: @escaping @Sendable (DataDirectory.Progress) -> Void = { _ in }
+        _ node: LocalNode, progress: @escaping @Sendable (DataDirectory.Progress) -> Void = { _ in }
     ) async throws {
-        let summary = try await node.start(links, mailboxes, progress: progress)
+        let summary = try await node.start(links, inboxes, progress: progress)
         if let summary { summaries.withLock { $0.append(summary) } }
         nodeChangesEnd.yield((node: Int(node.number) - 1, isAlive: true))
     }
 
     /// Tells the reader of `changesOfNodes` that a node has ended.
-    func hasEnded(_ node: ClusterNode) {
+    func hasEnded(_ node: LocalNode) {
         nodeChangesEnd.yield((node: Int(node.number) - 1, isAlive: false))
     }
 
-    private func noticed(_ node: ClusterNode, _ before: ClusterNode.View, _ now: ClusterNode.View) {
+    private func nodeChanged(_ node: LocalNode, _ before: LocalNode.View, _ now: LocalNode.View) {
         if let failure = now.listenFailure, failure != before.listenFailure { trouble("\(node.name): \(failure)") }
         if !hasStopped.withLock({ $0 }), now.phase == .running {
             if before.phase == .dead {
@@ -171,9 +171,9 @@ package final class RunningCluster: Sendable {
     }
 
     /// Ends a node whose disk has failed: it cannot take part in the cluster any more.
-    private func diskFailed(_ node: ClusterNode) async {
-        await turnstile.enter()
-        defer { turnstile.leave() }
+    private func diskFailed(_ node: LocalNode) async {
+        await changeLock.enter()
+        defer { changeLock.leave() }
         guard !hasStopped.withLock({ $0 }), node.state.phase != .dead else { return }
         await end(node, losesPower: false)
         timeline.note(.nodeDown, node.name, text: "its disk failed")
@@ -184,7 +184,7 @@ package final class RunningCluster: Sendable {
     /// Where AMQP clients connect, as "HOST:PORT", node by node. A port is closed while its node does not serve.
     package var amqpAddresses: [String] { nodes.flatMap(\.ports).filter { !$0.isEncrypted }.map(\.address) }
 
-    /// Likewise where they connect with TLS.
+    /// Where AMQP clients connect with TLS, in the same form as ``amqpAddresses``.
     package var amqpsAddresses: [String] { nodes.flatMap(\.ports).filter(\.isEncrypted).map(\.address) }
 
     /// The names of the nodes, in order.
@@ -213,8 +213,8 @@ package final class RunningCluster: Sendable {
     /// Shuts all nodes down, even paused or isolated ones, and removes the temporary directory if there is one.
     /// Stopping again does nothing.
     package func stop() async throws {
-        await turnstile.enter()
-        defer { turnstile.leave() }
+        await changeLock.enter()
+        defer { changeLock.leave() }
         let isFirst = hasStopped.withLock { hasStopped in
             defer { hasStopped = true }
             return !hasStopped
@@ -231,7 +231,7 @@ package final class RunningCluster: Sendable {
     }
 
     /// Shuts a node down, unless it is dead.
-    func stop(_ node: ClusterNode) async throws {
+    func stop(_ node: LocalNode) async throws {
         guard node.state.phase != .dead else { return }
         defer {
             links.ended(node.number, inOrder: true)
@@ -243,7 +243,7 @@ package final class RunningCluster: Sendable {
     /// Ends a node as if its process had died, or its machine had lost power. Returns the error if the power loss could
     /// not be carried out on its files.
     @discardableResult
-    func end(_ node: ClusterNode, losesPower: Bool) async -> StorageError? {
+    func end(_ node: LocalNode, losesPower: Bool) async -> StorageError? {
         let files = await node.crash()
         // The other nodes see their links close at once.
         links.ended(node.number)
@@ -262,15 +262,15 @@ package final class RunningCluster: Sendable {
         }
     }
 
-    /// Most bytes of an unfinished write that survive a power loss.
+    /// The maximum number of bytes of an unfinished write that survive a power loss.
     private static let maxTornBytes = 8192
 }
 
 /// The loop of a node that can answer: one that serves, or else one that has served, or else one that runs.
 struct AnyNodeLoop: NodeLoop {
-    let nodes: [ClusterNode]
+    let nodes: [LocalNode]
 
-    private var best: ClusterNode? {
+    private var best: LocalNode? {
         nodes.first { $0.state.phase == .running && $0.state.isServing } ?? nodes.first(where: \.state.knowsObjects)
             ?? nodes.first { $0.state.phase == .running }
     }

@@ -9,6 +9,9 @@ package struct BrokerPorts: Sendable {
     package var https: Int?
     package var metrics: Int?
 
+    private static let defaultAMQP = 5672
+    private static let defaultHTTP = 15672
+
     package init() {}
 
     /// The ports of the management API.
@@ -26,8 +29,8 @@ package struct BrokerPorts: Sendable {
     package mutating func addTLS(nodes: Int, isOnly: Bool) {
         // RabbitMQ's TLS ports are just below its plain ones, so those of a cluster must begin lower.
         let distance = isOnly ? 1 : nodes
-        amqps = amqps ?? amqp.map { $0 == 0 ? 0 : 5672 - distance }
-        https = https ?? http.map { $0 == 0 ? 0 : 15672 - distance }
+        amqps = amqps ?? amqp.map { $0 == 0 ? 0 : Self.defaultAMQP - distance }
+        https = https ?? http.map { $0 == 0 ? 0 : Self.defaultHTTP - distance }
         if isOnly {
             amqp = nil
             http = nil

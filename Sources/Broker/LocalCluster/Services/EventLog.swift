@@ -13,7 +13,7 @@ import WarrenPOSIX
 /// a slow reader of the log cannot block a broker.
 package final class EventLog: Sendable {
     /// How long equal events are counted before they are written again.
-    private static let span = DispatchTimeInterval.seconds(10)
+    private static let summaryInterval = DispatchTimeInterval.seconds(10)
     /// Maximum number of different events written in that time; the others are only counted.
     private static let maxLines = 100
 
@@ -24,7 +24,7 @@ package final class EventLog: Sendable {
 
     private struct Counts {
         /// How often each event was repeated since it was written.
-        var again: [Seen: Int] = [:]
+        var repeats: [Seen: Int] = [:]
         var others = 0
     }
 
@@ -44,14 +44,15 @@ package final class EventLog: Sendable {
     }
 
     /// Opens a file for a log, readable only by its owner.
-    /// - Throws: If the file or its folder cannot be written.
+    /// - Throws: If the file or its directory cannot be written.
     package static func openFile(_ name: String, in folder: URL) throws(Unwritable) -> FileHandle {
-        // If the folder cannot be made, `open` fails and says why.
+        // If the directory cannot be created, `open` fails and says why.
         try? FileManager.default.createDirectory(
             at: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
         let file = folder.appending(path: name).path(percentEncoded: false)
         let size = try? FileManager.default.attributesOfItem(atPath: file)[.size] as? Int
-        let flags = O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | (size ?? 0 > maxFileSize ? O_TRUNC : 0)
+        let isTooLarge = (size ?? 0) > maxFileBytes
+        let flags = O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | (isTooLarge ? O_TRUNC : 0)
         let descriptor = open(file, flags, 0o600)
         guard descriptor >= 0 else {
             throw Unwritable(description: "\(file) cannot be written: \(String(cString: strerror(errno)))")
@@ -60,48 +61,48 @@ package final class EventLog: Sendable {
     }
 
     /// A file with more bytes than this is emptied first.
-    private static let maxFileSize = 4 << 20
+    private static let maxFileBytes = 4 << 20
 
     /// Records an event of a broker.
     package func note(_ event: BrokerEvent, of node: String) {
         guard logger.logLevel <= event.level.level else { return }
         let seen = Seen(event: event, node: node)
         let (isFirst, isNew) = counts.withLock { counts in
-            let isFirst = counts.again.isEmpty && counts.others == 0
-            if let count = counts.again[seen] {
-                counts.again[seen] = count + 1
+            let isFirst = counts.repeats.isEmpty && counts.others == 0
+            if let count = counts.repeats[seen] {
+                counts.repeats[seen] = count + 1
                 return (isFirst, false)
             }
-            guard counts.again.count < Self.maxLines else {
+            guard counts.repeats.count < Self.maxLines else {
                 counts.others += 1
                 return (isFirst, false)
             }
-            counts.again[seen] = 0
+            counts.repeats[seen] = 0
             return (isFirst, true)
         }
         if isNew { queue.async { self.write(seen) } }
-        if isFirst { queue.asyncAfter(deadline: .now() + Self.span) { self.tellCounts() } }
+        if isFirst { queue.asyncAfter(deadline: .now() + Self.summaryInterval) { self.writeCounts() } }
     }
 
-    /// Writes a line that no client can cause, however many events there are.
+    /// Writes a line regardless of the limit on events. Use this only for lines that no client can cause.
     package func tell(_ level: Logger.Level, _ text: String) {
         queue.async { self.logger.log(level: level, "\(text)") }
     }
 
     /// Writes the counts so far, and returns when they are written.
-    package func finish() { queue.sync { tellCounts() } }
+    package func finish() { queue.sync { writeCounts() } }
 
     private func write(_ seen: Seen, suffix: String = "") {
         logger.log(level: seen.event.level.level, "\(seen.node): \(seen.event.text)\(suffix)")
     }
 
-    private func tellCounts() {
+    private func writeCounts() {
         let counts = counts.withLock { counts in
             defer { counts = Counts() }
             return counts
         }
-        for (seen, again) in counts.again.sorted(by: { $0.value > $1.value }) where again > 0 {
-            write(seen, suffix: again == 1 ? " (once more)" : " (\(again) more times)")
+        for (seen, repeats) in counts.repeats.sorted(by: { $0.value > $1.value }) where repeats > 0 {
+            write(seen, suffix: repeats == 1 ? " (once more)" : " (\(repeats) more times)")
         }
         if counts.others > 0 { logger.warning("\(counts.others) other events are not written: there are too many") }
     }

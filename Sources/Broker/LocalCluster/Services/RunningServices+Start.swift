@@ -4,8 +4,9 @@ package import WarrenJournal
 package import WarrenManagementServer
 
 extension RunningServices {
-    /// Starts one node alone or several as a cluster, and their management API. The ports in `options` do not count.
-    /// - Throws: `StorageError`, `ListenError` or `ManagementListenError`. Nothing runs then.
+    /// Starts a single node or a cluster, and its management API. The ports come from `ports`, and those in `options`
+    /// are ignored. `trouble` is called with a message when a node fails, and `progress` while a journal is read.
+    /// - Throws: `StorageError`, `ListenError` or `ManagementListenError`. Nothing is left running then.
     package static func start(
         _ options: ClusterOptions, ports: BrokerPorts, node: NodeConfiguration, management: ManagementSettings,
         trouble: @escaping @Sendable (String) -> Void, progress: @escaping @Sendable (DataDirectory.Progress) -> Void
@@ -24,9 +25,9 @@ extension RunningServices {
         let cluster = try await RunningCluster.start(options, template: node, trouble: trouble, progress: progress)
         guard !reserved.isEmpty else { return RunningServices(cluster) }
         let nodes = reserved.flatMap { ports, isEncrypted in
-            ports.enumerated().map { place, port in
+            ports.enumerated().map { index, port in
                 ClusterManagement.Node(
-                    endpoint: cluster.endpoint(of: place + 1), host: port.host, port: port.port,
+                    endpoint: cluster.endpoint(of: index + 1), host: port.host, port: port.port,
                     isEncrypted: isEncrypted, reservation: port)
             }
         }
@@ -51,10 +52,10 @@ extension RunningServices {
         var settings = settings
         settings.servesOnlyMetrics = true
         do {
-            for (place, endpoint) in nodeEndpoints.enumerated() {
+            for (index, endpoint) in nodeEndpoints.enumerated() {
                 running.metrics.append(
                     try await ManagementListener.start(
-                        endpoint, host: host, port: port == 0 ? 0 : port + place, isEncrypted: isEncrypted,
+                        endpoint, host: host, port: port == 0 ? 0 : port + index, isEncrypted: isEncrypted,
                         settings: settings))
             }
             return running

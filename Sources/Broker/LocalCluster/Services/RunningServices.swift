@@ -23,7 +23,7 @@ package struct RunningServices: Sendable {
         brokers = .cluster(cluster, management)
     }
 
-    /// The endpoint for the console. That of a cluster uses any node that is up.
+    /// The endpoint for the console. A cluster's endpoint uses any node that is up.
     package var endpoint: EmbeddedEndpoint {
         switch brokers {
         case .alone(let broker, _): broker.endpoint

@@ -11,7 +11,7 @@ extension ManagementAPI {
     /// One line for each queue, channel and connection.
     func metricsPerObject(_ request: APIRequest) async throws -> APIReply { try await text(of: Scrape()).reply }
 
-    /// The same for the families and the virtual hosts that the query names; each may be named several times.
+    /// Per-object metrics for the families and virtual hosts that the query names. Both parameters may be repeated.
     func detailedMetrics(_ request: APIRequest) async throws -> APIReply {
         let families = request.values(of: "family")
         let vhosts = request.values(of: "vhost")

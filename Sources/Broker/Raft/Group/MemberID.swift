@@ -9,7 +9,7 @@ public struct MemberID: Hashable, Comparable, Sendable {
     /// Never used twice for the same node in the same group.
     public let incarnation: UInt64
 
-    /// Names a member.
+    /// Creates the ID of a member on a node. The first member there has incarnation 0.
     public init(node: UInt32, incarnation: UInt64 = 0) {
         self.node = node
         self.incarnation = incarnation

@@ -2,7 +2,7 @@
 ///
 /// The lists are sorted, so that nothing depends on the order in which members were named.
 public struct Membership: Hashable, Sendable {
-    /// Most members of a group, learners included. A Raft group of more is slower and no safer.
+    /// The maximum number of members, including learners. A larger Raft group is slower and no safer.
     public static let maxMembers = 64
 
     /// The members whose votes and acknowledgements count for majorities.
@@ -71,12 +71,12 @@ public enum MembershipChange: Hashable, Sendable {
     case addLearner(MemberID)
     /// A learner that has caught up begins to vote.
     case promote(MemberID)
-    /// A member goes, voter or learner.
+    /// A voter or a learner is removed.
     case remove(MemberID)
 }
 
 extension Membership: CustomStringConvertible {
-    /// Voters, and learners behind a plus sign.
+    /// Voters, and learners after a plus sign.
     public var description: String {
         let names = voters.map(\.description).joined(separator: ",")
         return learners.isEmpty ? names : names + "+" + learners.map(\.description).joined(separator: ",")

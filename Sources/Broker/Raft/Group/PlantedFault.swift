@@ -5,7 +5,7 @@
         case confirmBeforeMajority
         /// The vote is left out of the hard state.
         case forgetVote
-        /// A follower drops all entries behind those of an append, even committed ones.
+        /// A follower drops all entries after those of an append, even committed ones.
         case truncateCommitted
         /// Entries of earlier terms are committed by counting, so that a term need not start with one (Raft figure 8).
         case countOldTerms

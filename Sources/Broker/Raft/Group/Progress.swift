@@ -18,7 +18,8 @@ struct Progress: Sendable {
     var state = State.probe
     /// The highest index that is known to be durable at the member.
     var match: UInt64 = 0
-    /// While the owner waits to drop entries that the member needs: its `match`, and since when that has not changed.
+    /// The member's `match` and the time since which it has not changed. It is set while the owner waits to drop
+    /// entries that the member needs.
     var standstill: (match: UInt64, since: UInt64)?
     /// The next index to send.
     var next: UInt64
@@ -87,7 +88,7 @@ struct Progress: Sendable {
         inflight.removeAll()
     }
 
-    /// Something was sent that wants an answer.
+    /// Starts the retry timer for a message that needs an answer, unless the timer is already running.
     mutating func expectAnswer(now: UInt64, within interval: UInt64) {
         if retryAt == nil { retryAt = now + interval }
     }

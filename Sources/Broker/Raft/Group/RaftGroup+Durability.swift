@@ -3,7 +3,7 @@ struct PendingWrite: Sendable {
     let ticket: UInt64
     /// The first index that it writes; it replaces the stored log from there on.
     let firstIndex: UInt64
-    /// The last entry that is durable with it: fewer than it wrote when some have been truncated since.
+    /// The last entry that this write makes durable. It is lowered if entries are truncated in the meantime.
     var lastIndex: UInt64
 }
 
@@ -22,7 +22,7 @@ struct HeldMessage: Sendable {
 
 /// Writes of the log and the hard state, and what follows when they are durable.
 extension RaftGroup {
-    /// Takes the report that a write, and all before it, is durable.
+    /// Records that the write with this ticket and all earlier writes are durable.
     ///
     /// The report concerns a write, not indices: entries truncated since then do not count as durable, even if other
     /// entries have taken their indices.
@@ -39,7 +39,7 @@ extension RaftGroup {
         if isReplyOwed { isReplyDue = true }
     }
 
-    /// Gives out all changes since the last write.
+    /// Outputs all changes since the last write.
     mutating func write(into output: inout RaftOutput) {
         guard hasUnwritten else { return }
         lastTicket += 1
@@ -114,7 +114,7 @@ extension RaftGroup {
         needsFlush = true
     }
 
-    /// Drops the entry and all behind it, and corrects what is known about their durability.
+    /// Drops the entry and all later ones, and corrects what is known about their durability.
     mutating func truncate(from index: UInt64) {
         log.truncate(from: index)
         memberships.truncate(from: index)

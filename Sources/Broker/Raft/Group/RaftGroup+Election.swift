@@ -32,8 +32,9 @@ extension RaftGroup {
         electionWait = min(max(electionWait, 1) * 2, settings.maxElectionTimeout)
     }
 
-    /// A removed leader that stopped before a majority was known to know says that it leads no more, until there is
-    /// another leader. The others may be waiting for it, and it must not stand for election.
+    /// Makes a removed leader repeat that it no longer leads, until there is a new leader. This is needed if it stepped
+    /// down before a majority was known to have learned of its removal: the others may be waiting for it, and it must
+    /// not stand for election.
     private mutating func retire(now: UInt64, into output: inout RaftOutput) {
         guard isRetiring else { return electionDeadline = nil }
         awaitElection(now: now)
@@ -55,7 +56,8 @@ extension RaftGroup {
         _ request: VoteRequest, from candidate: MemberID, now: UInt64, into output: inout RaftOutput
     ) {
         let isFree = vote == nil && leader == nil && role != .leader && role != .candidate
-        let isGranted = (vote == candidate || isFree) && isUpToDate(request.last)
+        let canVoteForCandidate = vote == candidate || isFree
+        let isGranted = canVoteForCandidate && isUpToDate(request.last)
         guard isGranted else {
             if let peer = progressIndex(of: candidate) { nudge(peer, now: now) }
             let refusal = VoteReply(isPreVote: false, candidacy: term, isGranted: false)
@@ -71,12 +73,12 @@ extension RaftGroup {
         hold(.vote(candidate))
     }
 
-    /// Answers whether a candidate would get this vote. The answer is no promise, so several candidates may get it.
+    /// Answers whether a candidate would get this vote. The answer is not a promise, so several candidates may get it.
     mutating func answerPreVote(
         _ request: VoteRequest, from candidate: MemberID, term candidateTerm: UInt64, now: UInt64,
         into output: inout RaftOutput
     ) {
-        // This candidate's term is higher, so it takes no entries of the present term: this member must enter its term.
+        // A candidate with a higher term rejects entries of the present term, so this member must move to that term.
         if candidateTerm > term, membership.contains(candidate) || !hasLiveLeader {
             becomeFollower(term: candidateTerm, now: now, into: &output)
         }

@@ -1,6 +1,6 @@
 /// A follower and its leader (Raft §5.3).
 extension RaftGroup {
-    /// Takes entries of this term's leader.
+    /// Handles entries from this term's leader.
     mutating func receive(_ append: Append, from sender: MemberID, now: UInt64, into output: inout RaftOutput) {
         // A term has only one leader.
         guard role != .leader, leader == nil || leader == sender else { return }
@@ -34,7 +34,7 @@ extension RaftGroup {
     }
 
     /// Adds the entries that the log lacks, in place of those that contradict them. Returns false if committed entries
-    /// would have to go, which no correct leader asks for.
+    /// would have to be removed, which no correct leader asks for.
     private mutating func accept(_ entries: [RaftEntry]) -> Bool {
         if let atBase = entries.first(where: { $0.index == log.base.index }), atBase.term != log.base.term {
             return false
@@ -50,7 +50,7 @@ extension RaftGroup {
         return true
     }
 
-    /// Tells the leader where the logs may agree. This is no promise, so it need not wait for the disk.
+    /// Tells the leader where the logs may agree. This is not a promise, so it need not wait for the disk.
     private func refuse(_ append: Append, to sender: MemberID, into output: inout RaftOutput) {
         let hint = log.lastPosition(through: append.previous.index - 1, termAtMost: append.previous.term)
         let refusal = AppendRefusal(previousIndex: append.previous.index, hint: hint, round: leaderRound)

@@ -51,7 +51,7 @@ extension RaftGroup {
     /// Asks for permission to read the state machine, as it is after all that was committed before the call (Raft §8,
     /// thesis §6.4). The answer comes in `RaftOutput.reads` with the context, when a majority has confirmed that this
     /// member still leads. All reads between two flushes share one round of messages.
-    /// - Throws: `notLeader` on another member than the leader; `overloaded` if too many reads wait.
+    /// - Throws: `notLeader` if this member is not the leader; `overloaded` if too many reads wait.
     public mutating func read(_ context: UInt64) throws(RaftRefusal) {
         guard role == .leader else { throw .notLeader(leader: leader) }
         guard reads.count < settings.maxPendingReads else { throw .overloaded }

@@ -70,7 +70,8 @@ extension RaftGroup {
         updateElectionTimer(now: now)
     }
 
-    /// Reports once that this member has been removed, when the others no longer need it to learn of that.
+    /// Reports once that this member has been removed, as soon as the others no longer depend on it to learn of the
+    /// removal.
     mutating func noteRemoval(into output: inout RaftOutput) {
         let isRemoved = isMemberApplied && !memberships.membership(at: appliedIndex).contains(member)
         guard isRemoved, role != .leader, !isRetiring else { return }
@@ -83,10 +84,10 @@ extension RaftGroup {
 
     // MARK: Leadership transfer
 
-    /// Hands leadership over to a voter: it is brought up to date and asked to stand for election at once, while no new
-    /// proposals are taken. The notice `transferAborted` comes if the voter has not taken over within an election
-    /// time-out, if this member stops leading before, or if another member takes over.
-    /// - Throws: `notLeader` on another member than the leader; `transferring` during another transfer; `meaningless`
+    /// Transfers leadership to a voter. The voter is brought up to date and asked to stand for election at once, while
+    /// no new proposals are taken. The notice `transferAborted` comes if the voter has not taken over within an
+    /// election time-out, if this member stops leading before, or if another member takes over.
+    /// - Throws: `notLeader` if this member is not the leader, `transferring` during another transfer, or `meaningless`
     ///   for a member that cannot take over.
     public mutating func transferLeadership(to target: MemberID, now: UInt64) throws(RaftRefusal) {
         guard role == .leader else { throw .notLeader(leader: leader) }

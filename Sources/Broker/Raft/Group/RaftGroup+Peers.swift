@@ -1,4 +1,4 @@
-/// Nodes that go and come, as a `PeerMonitor` tells.
+/// Reactions to nodes that a `PeerMonitor` reports as up or down.
 extension RaftGroup {
     /// A node has come up, or has come back under a new incarnation or over a new link (then `peerDown` came before).
     ///
@@ -38,7 +38,7 @@ extension RaftGroup {
         } else if let leader, leader.node == node {
             isLeaderConfirmed = false
             guard mayStand else { return }
-            // Wait only so long that not all followers stand for election at once.
+            // Wait just long enough that the followers do not all stand for election at once.
             electionWait = settings.failoverDelay
             armElectionTimer(electionWait, now: now)
         }

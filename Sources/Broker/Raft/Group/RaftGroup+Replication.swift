@@ -4,7 +4,7 @@ extension RaftGroup {
     ///
     /// - Returns: Its position in the log. It is committed when an entry with this index *and term* is given out to be
     ///   applied; another term at the index means that it is lost.
-    /// - Throws: `notLeader` on another member than the leader; `transferring` during a transfer; `overloaded` if too
+    /// - Throws: `notLeader` if this member is not the leader; `transferring` during a transfer; `overloaded` if too
     ///   many bytes wait.
     public mutating func propose(_ payload: RaftPayload) throws(RaftRefusal) -> LogPosition {
         guard role == .leader else { throw .notLeader(leader: leader) }
@@ -89,7 +89,7 @@ extension RaftGroup {
         sendAppend(peer, isBare: true, batch: &none, now: now, into: &output)
     }
 
-    /// Sends the entries from `next` on, or none. Followers that are equally far share one array.
+    /// Sends the entries from `next` on, or none. Followers at the same index share one array.
     private mutating func sendAppend(
         _ peer: Int, isBare: Bool, batch: inout [RaftEntry], now: UInt64, into output: inout RaftOutput
     ) {
@@ -134,7 +134,7 @@ extension RaftGroup {
             if progress[peer].match >= log.base.index {
                 progress[peer].replicate(from: next)
             } else if let sent = progress[peer].snapshot, progress[peer].match >= sent.position.index {
-                // The log no longer has the entries behind that snapshot.
+                // The log no longer has the entries after that snapshot.
                 progress[peer].sendSnapshot(snapshot)
             }
         }
@@ -152,8 +152,9 @@ extension RaftGroup {
             case .snapshot: true
             }
         guard !isStale else { return }
-        // The peer lacks what it has acknowledged: its disk did not keep that. Raft excludes this, but a peer that is
-        // asked for it again and again would never catch up. If the refusal is only late, a lower `match` does no harm.
+        // The peer lacks entries that it has acknowledged, so its disk has lost them. Raft assumes that this never
+        // happens, but without the reset such a peer would never catch up. If the refusal is merely late, a lower
+        // `match` does no harm.
         if refusal.previousIndex <= progress[peer].match { progress[peer].match = 0 }
         let hint = log.lastPosition(through: refusal.hint.index, termAtMost: refusal.hint.term)
         let next = min(hint.index + 1, refusal.previousIndex)
@@ -163,8 +164,9 @@ extension RaftGroup {
 
     /// Whether a peer owes no answer: it has everything, and knows that it is committed.
     func isSettled(_ peer: Progress) -> Bool {
-        peer.match == log.last.index && peer.knownCommit >= commitIndex && peer.state == .replicate
-            && (!peer.isVoter || peer.knownRound >= awaitedRound)
+        let isUpToDate = peer.match == log.last.index && peer.knownCommit >= commitIndex
+        guard isUpToDate, peer.state == .replicate else { return false }
+        return !peer.isVoter || peer.knownRound >= awaitedRound
     }
 
     /// The latest round that a read waits for.
@@ -210,7 +212,8 @@ extension RaftGroup {
         return durableIndex
     }
 
-    /// Whether a majority commits this entry. For an entry of an earlier term it does not (Raft §5.4.2).
+    /// Whether this entry is committed once a majority has it. That is not so for an entry of an earlier term (Raft
+    /// §5.4.2).
     private func mayCommitByCounting(_ index: UInt64) -> Bool {
         #if PLANTED_FAULTS
             if plantedFault == .countOldTerms { return true }

@@ -33,10 +33,10 @@ extension RaftGroup {
         dropCovered(keeping: trailing, bytes: bytes)
     }
 
-    /// Drops the entries that the newest snapshot covers, but keeps the last `trailing` ones, with at most so many
-    /// bytes, for followers that are only a little behind. While a snapshot is being sent to a follower, the entries
-    /// behind it are kept too, up to `RaftSettings.maxTransferEntries`: otherwise a follower that needs longer than the
-    /// time between two snapshots could never catch up.
+    /// Drops the entries that the newest snapshot covers, but keeps the last `trailing` ones, up to a size of `bytes`,
+    /// for followers that are only a little behind. While a snapshot is being sent to a follower, the entries after it
+    /// are kept too, up to `RaftSettings.maxTransferEntries`: otherwise a follower that needs longer than the time
+    /// between two snapshots could never catch up.
     ///
     /// Each new snapshot does this. The owner may do it in between, to free the memory of what was kept for a follower.
     public mutating func dropCovered(keeping trailing: UInt64 = 0, bytes: Int = .max) {
@@ -58,7 +58,7 @@ extension RaftGroup {
     /// snapshot, from its beginning.
     ///
     /// The owner asks again and again while it waits for the memory. A follower may be slow to answer, but it no longer
-    /// counts once it has got no further for `RaftSettings.maxStandstill` since the first question.
+    /// counts once it has made no progress for `RaftSettings.maxStandstill` since the first call.
     public mutating func isFollowerCatchingUp(now: UInt64) -> Bool {
         var isCatchingUp = false
         for peer in progress.indices {

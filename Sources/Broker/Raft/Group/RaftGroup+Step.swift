@@ -61,7 +61,7 @@ extension RaftGroup {
     }
 
     /// Tells a peer that is in an earlier term where this member stands, so that a leader finds out that it is deposed
-    /// and a candidate that it is late. Answers are not answered.
+    /// and a candidate that it is late. Stale replies are ignored.
     private mutating func answerStale(_ message: RaftMessage, now: UInt64, into output: inout RaftOutput) {
         switch message.body {
         case .append, .snapshotChunk, .status, .timeoutNow:
@@ -99,7 +99,7 @@ extension RaftGroup {
         setLeader(nil, into: &output)
     }
 
-    /// Hears from this term's leader.
+    /// Records a message from this term's leader.
     mutating func follow(_ newLeader: MemberID, now: UInt64, into output: inout RaftOutput) {
         if role != .follower { becomeFollower(term: term, now: now, into: &output) }
         setLeader(newLeader, into: &output)
@@ -129,21 +129,29 @@ extension RaftGroup {
     }
 
     /// Whether this member leads, or hears from one that does.
-    var hasLiveLeader: Bool { role == .leader || leader != nil && isLeaderConfirmed }
+    var hasLiveLeader: Bool {
+        if role == .leader { return true }
+        return leader != nil && isLeaderConfirmed
+    }
 
     /// Whether this member may stand for election: it is a voter, or its removal is not committed. In the second case
     /// it may be the only one that knows of the removal, and the others may need its vote (thesis §4.2.2).
     var mayStand: Bool {
+        if isVoter { return true }
         // After a restart the commit index is not known. With one change at a time, the committed membership is the
         // last or the one before.
-        isVoter
-            || memberships.latestIndex > commitIndex
-                && memberships.membership(at: memberships.latestIndex - 1).isVoter(member)
+        let isChangeUncommitted = memberships.latestIndex > commitIndex
+        return isChangeUncommitted && memberships.membership(at: memberships.latestIndex - 1).isVoter(member)
+    }
+
+    private var needsElectionTimer: Bool {
+        if hasLiveLeader { return false }
+        return mayStand || isRetiring
     }
 
     /// Sets the election timer if this member may stand for election and has no live leader; otherwise clears it.
     mutating func updateElectionTimer(now: UInt64) {
-        if role == .leader || hasLiveLeader || !mayStand && !isRetiring {
+        if !needsElectionTimer {
             electionDeadline = nil
         } else if electionDeadline == nil {
             armElectionTimer(settings.electionTimeout, now: now)

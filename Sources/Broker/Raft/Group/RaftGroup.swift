@@ -61,7 +61,7 @@ public struct RaftGroup: Sendable {
     /// Times and limits.
     public let settings: RaftSettings
 
-    /// What it is doing.
+    /// Whether it currently leads, follows or stands for election.
     public internal(set) var role = Role.follower
     /// The latest term it has seen.
     public internal(set) var term: UInt64
@@ -98,9 +98,9 @@ public struct RaftGroup: Sendable {
     /// each attempt, in case slow disks are the cause.
     var electionWait: UInt64
 
-    /// Set for a removed leader that stopped before a majority was known to know of its removal.
+    /// Set for a removed leader that stepped down before a majority was known to have learned of its removal.
     var isRetiring = false
-    /// It is a member as of the last membership that was applied.
+    /// Whether the last applied membership contains this member.
     var isMemberApplied: Bool
 
     // Durability.
@@ -121,8 +121,9 @@ public struct RaftGroup: Sendable {
     /// Up to here the log equals that of this term's leader.
     var verifiedIndex: UInt64
     var leaderRound: UInt64 = 0
-    /// Whether the leader gets a reply at the next flush, and whether it gets one when more is durable.
+    /// Whether the leader gets a reply at the next flush.
     var isReplyDue = false
+    /// Whether the leader gets another reply when more entries are durable.
     var isReplyOwed = false
     var incoming: IncomingSnapshot?
 
@@ -172,8 +173,8 @@ public struct RaftGroup: Sendable {
         let base = stored.snapshot.position
         log = RaftLog(base: base)
         memberships = MembershipHistory(stored.snapshot.membership, at: base.index)
-        let isOther = stored.isReplaced
-        for entry in stored.entries where entry.index > base.index && !isOther {
+        let isLogReplaced = stored.isReplaced
+        for entry in stored.entries where entry.index > base.index && !isLogReplaced {
             log.append(entry)
             if entry.kind == .membership, let membership = Membership(decoding: entry.payload.bytes) {
                 memberships.append(membership, at: entry.index)
@@ -190,8 +191,8 @@ public struct RaftGroup: Sendable {
         isHardStateUnwritten = term != stored.hardState.term
         // The replaced entries must not stay beside what is written next: the next start would discard the new entries
         // with them.
-        isLogResetUnwritten = isOther
-        needsFlush = isHardStateUnwritten || isOther
+        isLogResetUnwritten = isLogReplaced
+        needsFlush = isHardStateUnwritten || isLogReplaced
         // The only voter need not wait for another leader.
         if memberships.latest.voters == [member] { electionDeadline = now } else { updateElectionTimer(now: now) }
     }

@@ -1,9 +1,9 @@
 /// The work that groups give to their owner. The owner passes one output to every event of every group in a tick, then
 /// empties it and uses it again.
 ///
-/// Each item says which group it is of. Entries lie side by side in one array, so that nothing is allocated per item.
-/// The order to follow: hand over the writes, send the messages (they may overtake the writes: what promises something
-/// is held back until the write is reported as persisted), apply, then answer reads.
+/// Each item names its group. All entries share one array, so that nothing is allocated per item. The owner hands over
+/// the writes, sends the messages, applies the entries, and then answers the reads. Messages may overtake the writes,
+/// because a message that makes a promise is held back until its write is reported as persisted.
 public struct RaftOutput: Sendable {
     /// To be persisted, in this order.
     public var writes: [RaftWrite] = []
@@ -22,7 +22,7 @@ public struct RaftOutput: Sendable {
     /// The entries of writes and applies.
     var entries: [RaftEntry] = []
 
-    /// An empty sink.
+    /// Creates an empty output.
     public init() {}
 
     /// The entries to be persisted.
@@ -57,7 +57,7 @@ public struct RaftOutput: Sendable {
 /// exactly one write. An index would not, not even with a term: after a truncation it could mean an entry that came
 /// later.
 public struct RaftWrite: Sendable {
-    /// The group.
+    /// The `RaftGroup.id` of the group that this belongs to.
     public let group: UInt64
     /// Its number, from 1, in the life of this `RaftGroup`.
     public let ticket: UInt64
@@ -70,14 +70,14 @@ public struct RaftWrite: Sendable {
 
 /// Entries that are committed: every member applies the same ones in the same order.
 public struct RaftApply: Sendable {
-    /// The group.
+    /// The `RaftGroup.id` of the group that this belongs to.
     public let group: UInt64
     let range: Range<Int>
 }
 
 /// The answer to `RaftGroup.read`.
 public struct RaftRead: Hashable, Sendable {
-    /// The group.
+    /// The `RaftGroup.id` of the group that this belongs to.
     public let group: UInt64
     /// The owner's number for the read.
     public let context: UInt64
@@ -87,7 +87,7 @@ public struct RaftRead: Hashable, Sendable {
 
 /// A request for the next piece of a snapshot, for a follower that is too far behind for the log.
 public struct SnapshotRead: Hashable, Sendable {
-    /// The group.
+    /// The `RaftGroup.id` of the group that this belongs to.
     public let group: UInt64
     /// The follower that needs it.
     public let member: MemberID
@@ -99,7 +99,7 @@ public struct SnapshotRead: Hashable, Sendable {
 
 /// A piece of a snapshot that has arrived.
 public struct SnapshotPiece: Sendable {
-    /// The group.
+    /// The `RaftGroup.id` of the group that this belongs to.
     public let group: UInt64
     /// The snapshot's position and membership.
     package let mark: SnapshotMark
@@ -113,7 +113,7 @@ public struct SnapshotPiece: Sendable {
 
 /// Something that happened in a group.
 public struct RaftNotice: Equatable, Sendable {
-    /// The group.
+    /// The `RaftGroup.id` of the group that this belongs to.
     public let group: UInt64
     /// What happened.
     public let kind: Kind

@@ -17,36 +17,38 @@ public struct RaftSettings: Sendable {
     /// How long a leader may wait before it tells followers a new commit index, if no further entries carry it; less
     /// than `retryInterval`. With 0 it tells them at once, which costs one message and one reply more per commit.
     public var commitNoticeDelay: UInt64 = 0
-    /// Most appends on their way to one follower.
+    /// The maximum number of appends in flight to one follower.
     public var maxInflightAppends = 64
-    /// Most bytes on their way to one follower; one append may go beyond it.
+    /// The maximum number of bytes in flight to one follower; one append may go beyond it.
     public var maxInflightBytes = 4 << 20
-    /// Most bytes in one append; a single entry may be larger.
+    /// The maximum number of bytes in one append; a single entry may be larger.
     public var maxAppendBytes = 256 << 10
-    /// Most entries in one append.
+    /// The maximum number of entries in one append.
     public var maxAppendEntries = 1024
-    /// Most bytes a leader takes in that are not committed yet; the last entry may go beyond it.
+    /// The maximum number of uncommitted bytes that a leader accepts; the last entry may go beyond it.
     public var maxUncommittedBytes = 64 << 20
-    /// Most reads that wait for a majority to confirm the leader.
+    /// The maximum number of reads that wait for a majority to confirm the leader.
     public var maxPendingReads = 1 << 16
-    /// Most entries that one flush gives out to be applied, so that catching up does not hold the owner's loop.
+    /// The maximum number of entries that one flush gives out to be applied, so that catching up does not hold the
+    /// owner's loop.
     public var maxApplyEntries = 1024
-    /// Most entries that a leader keeps behind a snapshot that is being sent to a follower, although the owner does not
-    /// need them any more.
+    /// The maximum number of entries that a leader keeps after a snapshot that is being sent to a follower, although
+    /// the owner does not need them any more.
     public var maxTransferEntries: UInt64 = 1 << 16
-    /// How long a leader keeps old entries, although its owner needs the memory, for a follower that gets no further: a
-    /// busy disk can take seconds for a sync.
+    /// How long a leader keeps old entries, although its owner needs the memory, for a follower that makes no progress.
+    /// A busy disk can take seconds for a sync.
     public var maxStandstill: UInt64 = 10_000_000_000
     /// By how many entries a learner may be behind when it is made a voter (thesis §4.2.1).
     public var maxPromotionLag: UInt64 = 64
 
     /// Whether the values fit together: a leader asks again before it steps down, and no limit is 0.
     var isSensible: Bool {
-        0 < retryInterval && retryInterval < electionTimeout && failoverDelay <= electionTimeout
-            && electionTimeout <= maxElectionTimeout
-            && maxElectionTimeout < 1 << 60 && commitNoticeDelay < retryInterval && maxInflightAppends > 0
-            && maxInflightBytes > 0 && maxAppendBytes > 0 && maxAppendEntries > 0 && maxUncommittedBytes > 0
-            && maxPendingReads > 0 && maxApplyEntries > 0
+        let areRetriesInTime = 0 < retryInterval && retryInterval < electionTimeout && commitNoticeDelay < retryInterval
+        let areTimeoutsOrdered =
+            failoverDelay <= electionTimeout && electionTimeout <= maxElectionTimeout && maxElectionTimeout < 1 << 60
+        let allowsAppends = maxInflightAppends > 0 && maxInflightBytes > 0 && maxAppendBytes > 0 && maxAppendEntries > 0
+        let allowsWork = maxUncommittedBytes > 0 && maxPendingReads > 0 && maxApplyEntries > 0
+        return areRetriesInTime && areTimeoutsOrdered && allowsAppends && allowsWork
     }
 
     /// The defaults, for nodes on one machine or in one room.

@@ -2,9 +2,9 @@
 ///
 /// Small commands go into `bytes`. A large body stays where the owner keeps it, and the entry carries a reference that
 /// only the owner understands, with the body's size for the flow limits. So a log of a million messages costs a few
-/// dozen bytes an entry, however large their bodies are, and copying an entry copies no body. A concrete type and not a
-/// generic parameter: an unspecialised generic call across modules costs four times a direct one, and specialising
-/// would put the whole core into the interface of the module.
+/// dozen bytes an entry, however large their bodies are, and copying an entry copies no body. This is a concrete type
+/// rather than a generic parameter, because an unspecialised generic call across modules costs four times a direct one,
+/// and specialising would put the whole core into the interface of the module.
 ///
 /// A reference has no meaning on another node: the owner puts the body beside the message it sends, and its own
 /// reference into the message it receives, before it calls `step`.
@@ -16,7 +16,7 @@ public struct RaftPayload: Equatable, Sendable {
     /// Size of the referenced body, in bytes.
     public var referencedBytes: UInt32
 
-    /// Makes a payload.
+    /// Creates a payload from inline bytes, a reference to a body, or both.
     public init(_ bytes: [UInt8] = [], reference: UInt64 = 0, referencedBytes: UInt32 = 0) {
         self.bytes = bytes
         self.reference = reference
@@ -65,12 +65,12 @@ public struct RaftEntry: Equatable, Sendable {
 
 /// A place in the log. An entry that is applied at this index is the proposed one only when its term is the same.
 public struct LogPosition: Hashable, Sendable {
-    /// The index.
+    /// The entry's index in the log, from 1. Index 0 is the position before the first entry.
     public let index: UInt64
     /// The term of the entry there.
     public let term: UInt64
 
-    /// Makes a position.
+    /// Creates the position of the entry with this index and term.
     public init(index: UInt64, term: UInt64) {
         self.index = index
         self.term = term

@@ -1,4 +1,4 @@
-/// The entries behind a snapshot, in blocks of a fixed size. Appending and dropping touch one block, so that an event
+/// The entries after a snapshot, in blocks of a fixed size. Appending and dropping touch one block, so that an event
 /// costs no more in a log of a million entries than in an empty one. An empty log holds no memory.
 struct RaftLog: Sendable {
     private static let shift: UInt64 = 8
@@ -50,7 +50,7 @@ struct RaftLog: Sendable {
         byteCount += entry.payload.bytes.count
     }
 
-    /// Drops the entry and all behind it.
+    /// Drops the entry and all later ones.
     mutating func truncate(from index: UInt64) {
         precondition(index > base.index, "what is below the base is committed")
         guard index <= last.index, let term = term(at: index - 1) else { return }
@@ -80,7 +80,7 @@ struct RaftLog: Sendable {
         }
     }
 
-    /// Drops everything: the log goes on behind a snapshot.
+    /// Drops everything: the log continues after a snapshot.
     mutating func reset(to base: LogPosition) {
         self.base = base
         last = base
@@ -97,7 +97,8 @@ struct RaftLog: Sendable {
         for index in indices { byteCount -= self[index].payload.bytes.count }
     }
 
-    /// The entry before the last ones up to an index: at most `count` entries with at most `bytes`.
+    /// Counts back from `index` over at most `count` entries and `bytes` of payload, and returns the index just before
+    /// those entries.
     func index(before index: UInt64, count: UInt64, bytes: Int) -> UInt64 {
         var position = index
         var left = bytes
@@ -124,7 +125,7 @@ struct RaftLog: Sendable {
         return found
     }
 
-    /// The last entry at or before an index whose term is not above `term`: nothing behind it can match a log whose
+    /// The last entry at or before an index whose term is not above `term`: nothing after it can match a log whose
     /// entry at the index has that term. One round trip skips a whole term of conflicts (Raft §5.3, last paragraphs).
     func lastPosition(through index: UInt64, termAtMost term: UInt64) -> LogPosition {
         var position = Swift.min(index, last.index)

@@ -19,7 +19,6 @@ package struct SnapshotMark: Hashable, Sendable {
     /// The membership at that entry.
     package let membership: Membership
 
-    /// Makes one.
     package init(position: LogPosition, membership: Membership) {
         self.position = position
         self.membership = membership
@@ -43,7 +42,7 @@ package struct StoredState: Sendable {
     /// The entries of the stored log, in order. The snapshot may cover some of them.
     package var entries: [RaftEntry]
 
-    /// Makes one; a new member of a new group has nothing but the beginning.
+    /// Creates a stored state. A member of a new group has only the snapshot `.beginning`.
     package init(hardState: HardState = HardState(), snapshot: SnapshotMark, entries: [RaftEntry] = []) {
         self.hardState = hardState
         self.snapshot = snapshot
@@ -53,8 +52,9 @@ package struct StoredState: Sendable {
     /// Whether the snapshot has replaced the entries: they contradict it, or end before it (Raft §7).
     var isReplaced: Bool {
         let base = snapshot.position
-        return entries.contains { $0.index == base.index && $0.term != base.term }
-            || entries.last.map { $0.index < base.index } ?? false
+        let contradictsSnapshot = entries.contains { $0.index == base.index && $0.term != base.term }
+        let endsBeforeSnapshot = entries.last.map { $0.index < base.index } ?? false
+        return contradictsSnapshot || endsBeforeSnapshot
     }
 
     /// The first damage in the stored log; nil if there is none. A member must not start with a damaged log, because it
@@ -78,7 +78,6 @@ package struct StoredState: Sendable {
 
 /// What is wrong with a stored log.
 package struct StoredDamage: Error, Hashable, Sendable, CustomStringConvertible {
-    /// What it is.
     package enum Kind: Hashable, Sendable {
         /// Entries are missing between this position and the damaged entry.
         case gap(behind: LogPosition)

@@ -50,7 +50,7 @@ extension ByteReader {
         return value
     }
 
-    /// A count of things that take at least so many bytes each.
+    /// Reads the number of following items, each of which takes at least `minimumSize` bytes.
     mutating func count(minimumSize: Int) throws(RaftDecodingError) -> Int {
         guard let count = Int(exactly: try varint()), count <= remaining / minimumSize else { throw .truncated }
         return count

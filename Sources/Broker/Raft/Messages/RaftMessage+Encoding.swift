@@ -7,7 +7,7 @@ extension RaftMessage {
         case appendReply, appendRefusal, vote, voteReply, timeoutNow, status, snapshotChunk, snapshotReply
     }
 
-    /// The smallest entry: index and term are left out, kind, and an empty payload.
+    /// The size in bytes of the smallest encoded entry: its kind, its term and an empty payload.
     private static let minimumEntrySize = 5
 
     /// Appends the message's bytes.
@@ -87,7 +87,7 @@ extension RaftMessage {
     }
 
     /// Reads one message that fills the bytes. `RaftGroup.step` ignores a message that can be read but makes no sense.
-    /// - Throws: If the bytes are no message.
+    /// - Throws: ``RaftDecodingError`` if the bytes are not exactly one message.
     public init(decoding bytes: ArraySlice<UInt8>) throws(RaftDecodingError) {
         self = try bytes.withUnsafeBufferPointer { bytes throws(RaftDecodingError) in
             try RaftMessage(reading: UnsafeRawBufferPointer(bytes))

@@ -2,14 +2,16 @@ extension RaftMessage {
     /// Whether the message could have been sent by a correct member. Others are ignored before anything is derived from
     /// them: no number from a peer may overflow, and no malformed entry may get into the log.
     var isPlausible: Bool {
-        guard term > 0 || isStatus, term < RaftBounds.max else { return false }
+        guard term > 0 || mayHaveTermZero, term < RaftBounds.max else { return false }
         switch body {
         case .append(let append): return isPlausible(append)
         case .appendReply(let reply):
             return reply.match <= reply.received && reply.received < RaftBounds.max && reply.commit < RaftBounds.max
         case .appendRefusal(let refusal):
             return refusal.previousIndex < RaftBounds.max && refusal.hint.index <= refusal.previousIndex
-        case .vote(let request): return isPlausible(request.last) && (!request.isPreVote || !request.isTransfer)
+        case .vote(let request):
+            let hasConflictingFlags = request.isPreVote && request.isTransfer
+            return isPlausible(request.last) && !hasConflictingFlags
         case .voteReply(let reply): return reply.candidacy < RaftBounds.max
         case .timeoutNow: return true
         case .status(let status): return isPlausible(status.last) && status.commit < RaftBounds.max
@@ -22,7 +24,7 @@ extension RaftMessage {
 
     /// Whether the message may have term 0: before its first term a member sends its status, and asks for and answers
     /// pre-votes.
-    private var isStatus: Bool {
+    private var mayHaveTermZero: Bool {
         switch body {
         case .status, .voteReply: true
         case .vote(let request): request.isPreVote

@@ -1,12 +1,12 @@
 /// A message between members of a group.
 public struct RaftMessage: Equatable, Sendable {
-    /// The group.
+    /// The `RaftGroup.id` of the group that this belongs to.
     public var group: UInt64
     /// The sender.
     public var from: MemberID
     /// The receiver.
     public var to: MemberID
-    /// The sender's term. Of a pre-vote it is the term before the one that is asked for.
+    /// The sender's term. In a pre-vote it is the term before the one that is asked for.
     public var term: UInt64
     /// The content.
     public var body: Body
@@ -55,7 +55,7 @@ public struct Append: Equatable, Sendable {
     public var entries: [RaftEntry]
 }
 
-/// A member's answer to entries that fitted.
+/// A member's answer to entries that matched its log.
 public struct AppendReply: Equatable, Sendable {
     /// Up to here the log is durable and equals the leader's: commits are counted by this.
     public var match: UInt64
@@ -67,7 +67,7 @@ public struct AppendReply: Equatable, Sendable {
     public var round: UInt64
 }
 
-/// A member's answer to entries that did not fit: where its log may agree with the leader's.
+/// A member's answer to entries that did not match its log. It says where its log may agree with the leader's.
 public struct AppendRefusal: Equatable, Sendable {
     /// The index before the refused entries.
     public var previousIndex: UInt64

@@ -1,5 +1,5 @@
 /// A message that one node sends to another at regular intervals, for all groups together.
-package struct Heartbeat: Hashable, Sendable {
+package struct PeerHeartbeat: Hashable, Sendable {
     /// The node that sends it.
     package var from: UInt32
     /// The node that it is for.
@@ -9,7 +9,6 @@ package struct Heartbeat: Hashable, Sendable {
     /// The incarnation of the receiver that the sender hears; 0 when it hears nothing.
     package var heard: UInt64
 
-    /// Makes one, as an owner does that has received its parts.
     package init(from: UInt32, to: UInt32, incarnation: UInt64, heard: UInt64) {
         self.from = from
         self.to = to
@@ -21,11 +20,10 @@ package struct Heartbeat: Hashable, Sendable {
 /// The work that a monitor gives to its owner, who then empties this output and uses it again.
 package struct PeerOutput: Sendable {
     /// To be sent.
-    package var heartbeats: [Heartbeat] = []
+    package var heartbeats: [PeerHeartbeat] = []
     /// To be told to every group of the node, in this order.
     package var events: [PeerEvent] = []
 
-    /// An empty sink.
     package init() {}
 
     /// Empties it, and keeps the memory.
@@ -141,7 +139,7 @@ package struct PeerMonitor: Sendable {
     }
 
     /// Handles a heartbeat. One of an earlier incarnation, or of an unknown node, is ignored.
-    package mutating func received(_ heartbeat: Heartbeat, into output: inout PeerOutput) {
+    package mutating func received(_ heartbeat: PeerHeartbeat, into output: inout PeerOutput) {
         guard heartbeat.to == node, heartbeat.incarnation > 0,
             let peer = peers.firstIndex(where: { $0.node == heartbeat.from }),
             heartbeat.incarnation >= peers[peer].incarnation
@@ -150,13 +148,14 @@ package struct PeerMonitor: Sendable {
             lose(peer, into: &output)
             peers[peer].incarnation = heartbeat.incarnation
         }
-        let isNews = peers[peer].silence == nil
+        let wasUnheard = peers[peer].silence == nil
         peers[peer].silence = 0
-        let isHeardThere = heartbeat.heard == incarnation
-        if !isHeardThere { setDown(peer, into: &output) }
+        let peerHearsThisNode = heartbeat.heard == incarnation
+        if !peerHearsThisNode { setDown(peer, into: &output) }
+        let isComingUp = peerHearsThisNode && !peers[peer].isUp
         // The peer counts this node as up only once it knows that it is heard, so it is told at once.
-        if isNews || isHeardThere && !peers[peer].isUp { send(to: peer, into: &output) }
-        if isHeardThere, !peers[peer].isUp {
+        if wasUnheard || isComingUp { send(to: peer, into: &output) }
+        if isComingUp {
             peers[peer].isUp = true
             output.events.append(.up(node: heartbeat.from, incarnation: heartbeat.incarnation))
         }
@@ -194,7 +193,7 @@ package struct PeerMonitor: Sendable {
 
     private func send(to peer: Int, into output: inout PeerOutput) {
         output.heartbeats.append(
-            Heartbeat(
+            PeerHeartbeat(
                 from: node, to: peers[peer].node, incarnation: incarnation,
                 heard: peers[peer].silence == nil ? 0 : peers[peer].incarnation))
     }

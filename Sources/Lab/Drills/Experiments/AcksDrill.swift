@@ -5,8 +5,11 @@ internal import WarrenManagementModel
 struct AcksDrill {
     let bench: DrillRun
 
-    /// The messages in the queue, those that a consumer acknowledges before it dies, and its prefetch.
-    private static let (count, processed, prefetch) = (1000, 100, 50)
+    /// The number of messages in the queue.
+    private static let count = 1000
+    /// The number of messages that a consumer acknowledges before it dies.
+    private static let processed = 100
+    private static let prefetch = 50
 
     func run() async throws {
         try await bench.check(
@@ -64,7 +67,7 @@ struct AcksDrill {
             figures: ["lost": lost, "redelivered": marked.count])
     }
 
-    /// What the next consumer gets.
+    /// Returns the deliveries that a new consumer receives from the queue.
     private func redeliveries(of queue: String, expected: Int) async throws -> [DrillClient.Delivery] {
         let count = try await bench.count(queue, at: bench.first, becoming: expected) ?? 0
         let next = try await bench.connect(to: bench.first)

@@ -40,7 +40,8 @@ struct ClusterDrill {
             "\(found) of \(nodes.count * nodes.count) answers had all \(Self.count) messages.", table: table)
     }
 
-    /// RabbitMQ 3.10 and Warren answer 404 at once for a queue whose node is down. RabbitMQ 4.3 waits for the node first.
+    /// Asks a node whether a queue exists. RabbitMQ 3.10 and Warren answer 404 at once if the queue's node is down.
+    /// RabbitMQ 4.3 waits for the node first.
     private func answer(about queue: String, at node: DrillNode) async throws -> (isThere: Bool, words: String) {
         let client = try await bench.connect(to: node)
         let limit = Duration.seconds(5)

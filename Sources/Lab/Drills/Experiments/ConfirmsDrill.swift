@@ -37,7 +37,8 @@ struct ConfirmsDrill {
         let exchange = try await bench.declareExchange("both", to: queues)
         let client = try await bench.publisher(at: bench.first)
         let witness = try await bench.connect(to: bench.last)
-        var (early, waits): (Int, [Duration]) = (0, [])
+        var early = 0
+        var waits: [Duration] = []
         for number in 0..<200 {
             let answers = try await client.publishAndWait(
                 [number], to: .init(exchange: exchange, isPersistent: number >= 100))
@@ -116,17 +117,17 @@ struct ConfirmsDrill {
     }
 
     private func rates() async throws -> Outcome {
-        let ways = [
+        let ways: [(title: String, key: String, rate: Double)] = [
             ("one by one", "single", try await bench.rate(confirmingBatchesOf: 1)),
             ("batches of 100", "batches", try await bench.rate(confirmingBatchesOf: 100)),
             ("asynchronously", "asynchronous", try await bench.asynchronousRate()),
         ]
-        let single = ways[0].2
+        let single = ways[0].rate
         return Outcome(
-            measured: "Asynchronous confirms are \((ways[2].2 / single).rough) times as fast.",
+            measured: "Asynchronous confirms are \((ways[2].rate / single).rough) times as fast.",
             figures: Dictionary(uniqueKeysWithValues: ways.map { ("\($1)_per_second", $2.whole) }),
             table: DrillReport.Table(
                 ["confirms", "messages/s", "faster by"],
-                rows: ways.map { [$0, $2.whole.grouped, "\(($2 / single).rough)×"] }, bars: ways.map(\.2)))
+                rows: ways.map { [$0, $2.whole.grouped, "\(($2 / single).rough)×"] }, bars: ways.map(\.rate)))
     }
 }

@@ -3,11 +3,11 @@ internal import WarrenAMQPClient
 internal import WarrenDrillModel
 internal import WarrenManagementModel
 
-/// What a restart keeps (RabbitMQ, "Queues": durability), and what a durable queue drops without one.
+/// What survives a restart (RabbitMQ, "Queues": durability), and what a durable queue drops even without a restart.
 struct DurabilityDrill {
     let bench: DrillRun
 
-    /// Messages in each case.
+    /// The number of messages in each case.
     private static let count = 10
 
     func run() async throws {
@@ -32,20 +32,22 @@ struct DurabilityDrill {
     }
 
     private func prepare(_ number: Int) async throws -> Case {
-        var one = Case(
+        var testCase = Case(
             isExchangeDurable: number & 4 == 0, isQueueDurable: number & 2 == 0, isPersistent: number & 1 == 0)
         let queue: String
         do {
-            queue = try await bench.declareQueue("case-\(number)", on: bench.first, isDurable: one.isQueueDurable)
-        } catch ClientError.refused(_, let text) where !one.isQueueDurable && text.contains("transient_nonexcl_queues")
+            queue = try await bench.declareQueue("case-\(number)", on: bench.first, isDurable: testCase.isQueueDurable)
+        } catch ClientError.refused(_, let text)
+            where !testCase.isQueueDurable && text.contains("transient_nonexcl_queues")
         {
-            return one
+            return testCase
         }
-        let exchange = try await bench.declareExchange("case-\(number)", to: [queue], isDurable: one.isExchangeDurable)
+        let exchange = try await bench.declareExchange(
+            "case-\(number)", to: [queue], isDurable: testCase.isExchangeDurable)
         try await bench.publisher(at: bench.first)
-            .fill(0..<Self.count, to: .init(exchange: exchange, isPersistent: one.isPersistent))
-        one.names = (exchange, queue)
-        return one
+            .fill(0..<Self.count, to: .init(exchange: exchange, isPersistent: testCase.isPersistent))
+        testCase.names = (exchange, queue)
+        return testCase
     }
 
     private func restart() async throws -> Outcome {
@@ -56,17 +58,21 @@ struct DurabilityDrill {
         var table = DrillReport.Table(["exchange", "queue", "message", "what came back"])
         var lost = 0
         var extra = 0
-        for one in cases {
+        for testCase in cases {
             var back = "refused: no transient queues"
-            if let names = one.names {
-                let (hasExchange, count, isBound) = try await look(names.exchange, names.queue, one.isQueueDurable)
+            if let names = testCase.names {
+                let (hasExchange, count, isBound) = try await inspect(
+                    names.exchange, names.queue, testCase.isQueueDurable)
+                // Both lists are in this order: exchange, queue, binding, messages.
                 let found = [hasExchange, count != nil, isBound, count ?? 0 > 0]
                 let promised = [
-                    one.isExchangeDurable, one.isQueueDurable, one.isExchangeDurable && one.isQueueDurable,
-                    one.isQueueDurable && one.isPersistent,
+                    testCase.isExchangeDurable, testCase.isQueueDurable,
+                    testCase.isExchangeDurable && testCase.isQueueDurable,
+                    testCase.isQueueDurable && testCase.isPersistent,
                 ]
-                lost +=
-                    zip(promised, found).count { $0 && !$1 } + (promised[3] && found[3] && count != Self.count ? 1 : 0)
+                let isMissingSomeMessages = promised[3] && found[3] && count != Self.count
+                lost += zip(promised, found).count { $0 && !$1 }
+                if isMissingSomeMessages { lost += 1 }
                 extra += zip(promised, found).count { !$0 && $1 }
                 let things = zip(["exchange", "queue", "binding", (count ?? 0).counting("message")], found).filter(\.1)
                     .map(\.0)
@@ -74,7 +80,8 @@ struct DurabilityDrill {
             }
             func word(_ isKept: Bool, _ kept: String = "durable") -> String { isKept ? kept : "transient" }
             table.rows.append([
-                word(one.isExchangeDurable), word(one.isQueueDurable), word(one.isPersistent, "persistent"), back,
+                word(testCase.isExchangeDurable), word(testCase.isQueueDurable),
+                word(testCase.isPersistent, "persistent"), back,
             ])
         }
         return Outcome(
@@ -85,7 +92,7 @@ struct DurabilityDrill {
     }
 
     /// Whether the exchange exists, how many messages the queue has, and whether a new message gets there.
-    private func look(_ exchange: String, _ queue: String, _ isDurable: Bool) async throws -> (Bool, Int?, Bool) {
+    private func inspect(_ exchange: String, _ queue: String, _ isDurable: Bool) async throws -> (Bool, Int?, Bool) {
         var count = try await bench.count(queue, at: bench.first)
         if count == nil, isDurable {
             // A node accepts clients before all its queues have started. If this one never does, it counts as lost.
@@ -112,7 +119,8 @@ struct DurabilityDrill {
         func expiring(to exchange: String) -> FieldTable {
             ["x-message-ttl": .int32(100), "x-dead-letter-exchange": .string(exchange)]
         }
-        // The messages that RabbitMQ's guides leave in the queue, or nil for no queue; and those in the dead-letter queue.
+        // `kept` is the number of messages that RabbitMQ's guides say stay in the queue, or nil if the queue is
+        // deleted. `dead` is the number in the dead-letter queue.
         let cases: [(words: String, arguments: FieldTable, kept: Int?, dead: Int)] = [
             ("no limit", [:], Self.count, 0),
             ("max-length 4", ["x-max-length": .int32(4)], 4, 0),
@@ -126,12 +134,12 @@ struct DurabilityDrill {
         ]
         var table = DrillReport.Table(["queue", "kept", "dead letters", "lost"])
         var wrong: [String] = []
-        for (number, one) in cases.enumerated() {
+        for (number, testCase) in cases.enumerated() {
             let kept = try await keptMessages(
-                "rule-\(number)", one.arguments, isAutoDelete: number == 2, expected: one.kept)
-            let letters = try await bench.count(dead, at: bench.first, becoming: one.dead) ?? 0
-            if kept != one.kept || letters != one.dead { wrong.append(one.words) }
-            table.rows.append([one.words, "\(kept ?? 0)", "\(letters)", "\(Self.count - (kept ?? 0) - letters)"])
+                "rule-\(number)", testCase.arguments, isAutoDelete: number == 2, expected: testCase.kept)
+            let letters = try await bench.count(dead, at: bench.first, becoming: testCase.dead) ?? 0
+            if kept != testCase.kept || letters != testCase.dead { wrong.append(testCase.words) }
+            table.rows.append([testCase.words, "\(kept ?? 0)", "\(letters)", "\(Self.count - (kept ?? 0) - letters)"])
         }
         return Outcome(
             holds: wrong.isEmpty,
@@ -149,7 +157,7 @@ struct DurabilityDrill {
         try await client.fill(0..<Self.count, to: .queue(queue))
         if isAutoDelete { try await client.consume(queue, prefetch: 1, acks: .byHand) }
         await client.close()
-        // Counting uses the queue, and would keep it from expiring.
+        // Counting the messages is a use of the queue, which would keep it from expiring.
         if let unused = arguments["x-expires"]?.integer { try await Task.sleep(for: .milliseconds(unused) * 2) }
         return try await bench.count(queue, at: bench.first, becoming: expected)
     }

@@ -25,13 +25,13 @@ struct EndToEndDrill {
         let traffic = Traffic(bench, queue: queue, exchange: try await bench.declareExchange("orders", to: [queue]))
         try await bench.settle()
         var crashes = (nodes: 0, publishers: 0, consumers: 0)
-        var told: String {
+        var crashSummary: String {
             "\(crashes.nodes.counting("node")), \(crashes.publishers.counting("publisher")) and "
                 + "\(crashes.consumers.counting("consumer")) crashed."
         }
         try await traffic.run(publishers: [bench.first, bench.last], consumers: [nodes[nodes.count / 2], bench.last]) {
             let end = ContinuousClock.now + bench.options.duration
-            // In rounds, so that even a short run has a crash of each kind.
+            // The crashes come in rounds, so that even a short run has one of each kind.
             repeat {
                 for victim in Victim.allCases where victim != .node || bench.target.control != nil {
                     try await pause()
@@ -46,8 +46,8 @@ struct EndToEndDrill {
                         try await crashNodes(counting: &crashes.nodes)
                         try await traffic.waitForConfirms(100)
                     }
-                    bench.tell(
-                        "\(max(.zero, end - .now).words) left, seed \(bench.options.seed). \(told) \(traffic.ledger.confirmed.grouped) confirmed."
+                    bench.reportProgress(
+                        "\(max(.zero, end - .now).words) left, seed \(bench.options.seed). \(crashSummary) \(traffic.ledger.confirmed.grouped) confirmed."
                     )
                 }
             } while .now < end
@@ -63,7 +63,7 @@ struct EndToEndDrill {
         figures["client_crashes"] = crashes.publishers + crashes.consumers
         return Outcome(
             holds: ledger.missing == 0,
-            "\(told) \(ledger.missing.grouped) lost; the longest time without a confirm was \(ledger.longestPause.words).",
+            "\(crashSummary) \(ledger.missing.grouped) lost; the longest time without a confirm was \(ledger.longestPause.words).",
             figures: figures,
             table: DrillReport.Table(
                 ["messages", "count"], rows: counts.map { [$0, $1.grouped] }, bars: counts.map { Double($0.1) }))
@@ -75,7 +75,8 @@ struct EndToEndDrill {
 
     /// Crashes one node, and every fourth time a second one while the first is down.
     private func crashNodes(counting count: inout Int) async throws {
-        for _ in 0..<min(bench.nodes.count, bench.random(in: 1...4) == 1 ? 2 : 1) {
+        let wanted = bench.random(in: 1...4) == 1 ? 2 : 1
+        for _ in 0..<min(bench.nodes.count, wanted) {
             let running = bench.running
             try await bench.crash(running[bench.random(in: 0...running.count - 1)])
             count += 1

@@ -4,8 +4,10 @@ internal import WarrenManagementModel
 struct MirroredDrill {
     let bench: DrillRun
 
-    /// Messages from before the mirror was added, and from after it.
-    private static let (older, newer) = (1000, 500)
+    /// The number of messages published before the mirrors are added.
+    private static let older = 1000
+    /// The number of messages published after that.
+    private static let newer = 500
     private static let needs: [DrillRun.Precondition] = [.management, .nodes(3), .crashes]
 
     func run() async throws {

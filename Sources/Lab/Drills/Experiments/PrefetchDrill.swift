@@ -9,7 +9,7 @@ struct PrefetchDrill {
     /// The prefetches that are measured; 0 is no limit.
     private static let sizes = [1, 10, 100, 1000, 0]
     /// The share of the best rate that is good enough.
-    private static let enough = 0.95
+    private static let goodEnoughShare = 0.95
 
     func run() async throws {
         try await bench.check(
@@ -38,7 +38,8 @@ struct PrefetchDrill {
             "It got \(first.count), and after the acks \(more.count) more; \(ready) stayed in the queue.")
     }
 
-    /// The new deliveries. The queue answers a question after the deliveries that it has sent before, so none is missed.
+    /// Returns the new deliveries. None is missed, because the broker replies to `queue.declare` only after the
+    /// deliveries that it has already sent.
     private func held(by consumer: DrillClient, of queue: String, atLeast count: Int) async throws -> [DrillClient
         .Delivery]
     {
@@ -52,10 +53,10 @@ struct PrefetchDrill {
         let publisher = try await bench.publisher(at: bench.first)
         let backlog = max(2000, (bench.options.measuring / .seconds(1) * 40_000).whole)
         var samples = Self.sizes.map { _ in [Double]() }
-        // In turns, so that other work on the machine disturbs all sizes alike.
+        // The sizes take turns, so that other work on the machine disturbs them all alike.
         for round in 1...3 {
             for (place, size) in Self.sizes.enumerated() {
-                bench.tell("Round \(round) of 3, prefetch \(Self.words(size)).")
+                bench.reportProgress("Round \(round) of 3, prefetch \(Self.words(size)).")
                 let missing = max(0, backlog - (try await publisher.count(queue)))
                 try await publisher.fill(0..<missing, to: .init(key: queue, isPersistent: false))
                 samples[place].append(try await rate(of: queue, backlog: backlog, prefetch: size))
@@ -63,7 +64,7 @@ struct PrefetchDrill {
         }
         let rates = samples.map { $0.sorted()[1] }
         let best = rates.max() ?? 0
-        let smallest = Self.sizes[rates.firstIndex { $0 >= best * Self.enough } ?? 0]
+        let smallest = Self.sizes[rates.firstIndex { $0 >= best * Self.goodEnoughShare } ?? 0]
         var figures = Dictionary(
             uniqueKeysWithValues: zip(Self.sizes, rates).map { ("prefetch_\($0)_per_second", $1.whole) })
         figures["smallest_good_prefetch"] = smallest
@@ -79,16 +80,17 @@ struct PrefetchDrill {
                 }, bars: rates))
     }
 
-    /// Deliveries a second, until the backlog is gone or the time is over.
+    /// Measures deliveries per second until the backlog is consumed or the time is up.
     private func rate(of queue: String, backlog: Int, prefetch: Int) async throws -> Double {
         try await bench.briefly(at: bench.first) { consumer in
             let begin = ContinuousClock.now
             try await consumer.consume(queue, prefetch: prefetch, acks: .atOnce)
-            try await consumer.wait(for: "deliveries") {
-                $0.deliveries.count >= backlog || !$0.deliveries.isEmpty && .now - begin > bench.options.measuring / 2
+            try await consumer.wait(for: "deliveries") { seen in
+                let isTimeUp = !seen.deliveries.isEmpty && .now - begin > bench.options.measuring / 2
+                return seen.deliveries.count >= backlog || isTimeUp
             }
             let count = consumer.takeDeliveries().count
-            // The answer comes after the broker has handled the acks: without a limit they lag behind the deliveries.
+            // Wait until the broker has handled the acks. Without a prefetch limit they lag behind the deliveries.
             _ = try await consumer.count(queue)
             return Double(count) / ((.now - begin) / .seconds(1))
         }

@@ -9,7 +9,7 @@ struct QuorumDrill {
 
     private static let count = 500
     /// How long a queue without a majority is watched.
-    private static let watch = Duration.seconds(5)
+    private static let observationTime = Duration.seconds(5)
     private static let needs: [DrillRun.Precondition] = [.nodes(3), .crashes]
 
     func run() async throws {
@@ -31,7 +31,7 @@ struct QuorumDrill {
             did: "Let consumers die on one message in queues with a delivery limit of 2.", poison)
     }
 
-    /// A queue with a member on each node, and its leader.
+    /// Declares a queue with a member on each node, and returns it with its leader.
     private func declare(_ name: String, _ arguments: FieldTable = [:]) async throws -> (
         queue: String, leader: DrillNode
     ) {
@@ -41,28 +41,29 @@ struct QuorumDrill {
         return (queue, try await bench.home(of: queue, declaredOn: bench.last))
     }
 
-    /// Waits until the queue has all its members. A queue is declared as soon as a majority of them runs.
-    private func declareWhole(_ name: String) async throws -> (queue: String, leader: DrillNode) {
+    /// Declares a queue and waits until all its members run. The declaration itself succeeds as soon as a majority
+    /// runs.
+    private func declareWithAllMembers(_ name: String) async throws -> (queue: String, leader: DrillNode) {
         let (queue, leader) = try await declare(name)
         try await bench.settle()
         guard !bench.target.management.isEmpty else { return (queue, leader) }
         let members = try await bench.wait(for: "the members of the queue") {
             try await bench.describe(queue)?.online.flatMap { $0.count == bench.nodes.count ? $0 : nil }
         }
-        if let stranger = Set(members).subtracting(bench.nodes.map(\.name)).min() {
-            throw DrillError.skipped("the broker has put a member on \(stranger), whose address was not given")
+        if let unknownNode = Set(members).subtracting(bench.nodes.map(\.name)).min() {
+            throw DrillError.skipped("the broker has put a member on \(unknownNode), whose address was not given")
         }
         return (queue, leader)
     }
 
     private func leaderDies() async throws -> Outcome {
-        let (queue, leader) = try await declareWhole("leader")
+        let (queue, leader) = try await declareWithAllMembers("leader")
         let traffic = Traffic(bench, queue: queue)
         try await traffic.run(publishers: Array(bench.nodes.filter { $0 != leader }.prefix(1))) {
             try await traffic.waitForConfirms(Self.count)
             traffic.beginOutage()
             try await bench.crash(leader)
-            // More than were under way, so that the new leader has confirmed some.
+            // Wait for more confirms than were in flight, so that some come from the new leader.
             try await traffic.waitForConfirms(2 * Self.count)
         }
         let ledger = traffic.ledger
@@ -78,7 +79,7 @@ struct QuorumDrill {
     }
 
     private func minority() async throws -> Outcome {
-        let (queue, _) = try await declareWhole("minority")
+        let (queue, _) = try await declareWithAllMembers("minority")
         for node in bench.nodes.suffix((bench.nodes.count - 1) / 2) { try await bench.crash(node) }
         let traffic = Traffic(bench, queue: queue)
         try await traffic.run(publishers: [bench.first], consumers: [bench.running[1]]) {
@@ -93,28 +94,31 @@ struct QuorumDrill {
     }
 
     private func majority() async throws -> Outcome {
-        let (queue, _) = try await declareWhole("majority")
+        let (queue, _) = try await declareWithAllMembers("majority")
         let client = try await bench.publisher(at: bench.first)
         try await client.fill(0..<Self.count, to: .queue(queue))
         for node in bench.nodes.suffix((bench.nodes.count + 1) / 2).reversed() { try await bench.crash(node) }
         let left = bench.running.count
         client.publish(Self.count..<Self.count + 100, to: .queue(queue))
-        let deadline = ContinuousClock.now + Self.watch
+        let deadline = ContinuousClock.now + Self.observationTime
         try await client.wait(for: "the observation to end") {
             $0.end != nil || $0.answers.count >= 100 || .now > deadline
         }
         let answers = client.takeAnswers()
-        let sign =
-            client.end != nil
-            ? "the broker closed the connection"
-            : answers.isEmpty
-                ? "no answer came for \(Self.watch.words)" : "\(answers.refused + answers.returned) were refused"
+        let symptom =
+            if client.end != nil {
+                "the broker closed the connection"
+            } else if answers.isEmpty {
+                "no answer came for \(Self.observationTime.words)"
+            } else {
+                "\(answers.refused + answers.returned) were refused"
+            }
         await client.crash()
         try await bench.restartAll()
         let back = Set(try await bench.drain(queue, at: bench.first)).count { $0 < Self.count }
         return Outcome(
             holds: answers.confirmed == 0 && back == Self.count,
-            "With \(left) of \(bench.nodes.count) nodes \(answers.confirmed) were confirmed; \(sign). After the restart "
+            "With \(left) of \(bench.nodes.count) nodes \(answers.confirmed) were confirmed; \(symptom). After the restart "
                 + "\(back) of \(Self.count) were back.",
             figures: ["confirmed_without_majority": answers.confirmed, "lost": Self.count - back])
     }

@@ -8,9 +8,9 @@ internal import WarrenManagementModel
 struct TransactionsDrill {
     let bench: DrillRun
 
-    /// Messages for each queue in one transaction.
+    /// The number of messages that one transaction publishes to each queue.
     private static let size = 100
-    /// Crashes during commits.
+    /// How many times a node is crashed during a commit.
     private static let crashes = 5
 
     func run() async throws {
@@ -35,7 +35,7 @@ struct TransactionsDrill {
             rates)
     }
 
-    /// Three queues, on different nodes as far as there are some. The first is on the last node.
+    /// Declares three queues, on different nodes if there are enough. The first queue is on the last node.
     private func queues(_ name: String) async throws -> [String] {
         var queues: [String] = []
         for place in 0..<3 {
@@ -133,14 +133,14 @@ struct TransactionsDrill {
             total += committed
             try await bench.restartAll()
             let found = try await contents(of: queues)
-            let sure = 0..<committed * Self.size
-            let open = committed * Self.size..<(committed + 1) * Self.size
-            let lost = found.reduce(0) { $0 + sure.count - $1.count(where: sure.contains) }
+            let committedNumbers = 0..<committed * Self.size
+            let openNumbers = committed * Self.size..<(committed + 1) * Self.size
+            let lost = found.reduce(0) { $0 + committedNumbers.count - $1.count(where: committedNumbers.contains) }
             guard lost == 0 else {
                 return Outcome(
                     holds: false, "Crash \(round) lost \(lost.grouped) committed messages.", figures: ["lost": lost])
             }
-            let parts = found.map { $0.count(where: open.contains) }
+            let parts = found.map { $0.count(where: openNumbers.contains) }
             if parts.allSatisfy({ $0 == 0 }) {
                 none += 1
             } else if parts.allSatisfy({ $0 == Self.size }) {
@@ -152,7 +152,7 @@ struct TransactionsDrill {
                         + "The \(total.grouped) committed ones were complete.",
                     figures: ["crashes": round, "lost": 0, "partial": 1])
             }
-            bench.tell("\(round) of \(Self.crashes) crashes: all or nothing so far.")
+            bench.reportProgress("\(round) of \(Self.crashes) crashes: all or nothing so far.")
         }
         return Outcome(
             holds: true,
@@ -174,7 +174,7 @@ struct TransactionsDrill {
         try await commit(0)
         async let committed: Int = {
             var count = 1
-            // The crash ends the loop with an error of the connection.
+            // The crash ends the loop with a connection error.
             while (try? await commit(count)) != nil { count += 1 }
             return count
         }()

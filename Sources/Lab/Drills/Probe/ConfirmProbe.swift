@@ -6,25 +6,27 @@ package import WarrenAMQPClient
 package import WarrenDrillModel
 package import WarrenManagementModel
 
-/// Returns the AMQP addresses that reach the console's broker, each with this vhost or else with its own.
+/// Returns the AMQP addresses that reach the console's broker. If `vhost` is nil, each address keeps its own vhost.
 package typealias ProvenAddresses = @Sendable (_ vhost: String?) async throws(EndpointError) -> [AMQPURI]
 
 /// Declares one quorum queue through each node, so that this node leads it, and then publishes to every queue and consumes
 /// from it through every node. Like most clients it stays connected while confirms are late.
 package struct ConfirmProbe: ConfirmProbing {
-    /// A node's AMQP address, and what to call the node.
+    /// A node's display name and its AMQP address.
     package typealias Target = (name: String, address: AMQPURI)
 
     private static let reportInterval: Duration = .milliseconds(500)
+    /// How long a node may take to delete the queues.
+    private static let deletionTimeout: Duration = .seconds(5)
 
     private let targets: @Sendable (_ vhost: String) async throws(EndpointError) -> [Target]
 
-    /// A probe that finds its addresses when it begins.
+    /// Creates a probe that calls `targets` for the nodes of a vhost when it starts.
     package init(targets: @escaping @Sendable (_ vhost: String) async throws(EndpointError) -> [Target]) {
         self.targets = targets
     }
 
-    /// A name that no other probe has.
+    /// Returns a random name for a new probe.
     package static func name() -> String { ProbeReading.prefix + String(UInt32.random(in: 0 ... .max), radix: 36) }
 
     package func run(
@@ -33,7 +35,8 @@ package struct ConfirmProbe: ConfirmProbing {
         let now = { @Sendable in origin.duration(to: .now) / .milliseconds(1) }
         var last = ProbeReading(name, at: now())
         report(last)
-        var (nodes, queues): ([Target], [String]) = ([], [])
+        var nodes: [Target] = []
+        var queues: [String] = []
         do {
             nodes = try await targets(name.vhost)
             try await declare(name.name, through: nodes, &queues)
@@ -47,7 +50,7 @@ package struct ConfirmProbe: ConfirmProbing {
         } catch {
             if !Task.isCancelled { last.failure = "\(error)" }
         }
-        // A new task, because this one is cancelled: that would stop the deletion too.
+        // The deletion needs a new task, because this one is cancelled.
         let isDeleted = await Task { [nodes, queues] in await Self.delete(queues, through: nodes) }.value
         if !isDeleted {
             last.failure = last.failure ?? "its queues could not be deleted; the broker does that after 5 minutes"
@@ -56,7 +59,8 @@ package struct ConfirmProbe: ConfirmProbing {
         report(last)
     }
 
-    /// Adds a queue for each node that answers. Throws if none does, or if the broker refuses a queue.
+    /// Declares a queue through each node that answers, and appends its name to `queues`.
+    /// - Throws: `ClientError` if no node answers or a declaration fails.
     private func declare(_ name: String, through nodes: [Target], _ queues: inout [String]) async throws {
         var arguments = FieldTable()
         arguments["x-queue-type"] = .bytes(Array("quorum".utf8))
@@ -83,7 +87,7 @@ package struct ConfirmProbe: ConfirmProbing {
         if queues.isEmpty { throw failure }
     }
 
-    /// Tries all nodes at once, because one of them may hang. Returns whether the queues are gone.
+    /// Deletes the queues through all nodes at once, because one of them may hang. Returns whether the queues are gone.
     private static func delete(_ queues: [String], through nodes: [Target]) async -> Bool {
         if queues.isEmpty { return true }
         let (results, done) = AsyncStream.makeStream(of: Bool.self)
@@ -91,7 +95,9 @@ package struct ConfirmProbe: ConfirmProbing {
             Task {
                 guard let connection = try? await ClientConnection.open(node.address) else { return done.yield(false) }
                 let deletions = queues.map { QueueDelete(queue: $0) }
-                let limit = Task { if (try? await Task.sleep(for: .seconds(5))) != nil { await connection.abort() } }
+                let limit = Task {
+                    if (try? await Task.sleep(for: deletionTimeout)) != nil { await connection.abort() }
+                }
                 defer { limit.cancel() }
                 let isDeleted = (try? await connection.openChannel().call(all: deletions)) != nil
                 await connection.close()
@@ -102,14 +108,15 @@ package struct ConfirmProbe: ConfirmProbing {
     }
 }
 
-/// The publishers and consumers of a probe that runs.
+/// The publishers and consumers of a running probe.
 private final class ProbeRun: Sendable {
     /// Publishing pauses at this many unconfirmed messages on one route.
     private static let maxUnconfirmed = 100
-    /// After the loss of a node, some channels of RabbitMQ 3.10 refuse every message for good; a new one accepts them.
+    /// After the loss of a node, some channels of RabbitMQ 3.10 refuse every message permanently. A new channel accepts
+    /// them.
     private static let maxRefusals = 5
 
-    /// All connections share it, so that a beat wakes one thread.
+    /// All connections share this event loop, so that a beat wakes only one thread.
     private let loop = MultiThreadedEventLoopGroup.singleton.next()
     private let ledger: Mutex<ProbeLedger>
     private let queues: [String]
@@ -181,51 +188,57 @@ private final class ProbeRun: Sendable {
 
     private func publish(on connection: ClientConnection, _ route: ProbeLedger.Route) async -> ClientError? {
         let queue = queues[route.queue]
-        let tally = Tally()
+        let tally = NIOLoopBoundBox.makeBoxSendingValue(Tally(), eventLoop: connection.eventLoop)
+        let (failures, fail) = AsyncStream.makeStream(of: ClientError.self)
         let channel: ClientChannel
         do {
             channel = try await connection.openChannel()
-            channel.onLoop { self.listen(to: $0, route, tally) }
+            channel.onLoop { self.listen(to: $0, route, tally, fail) }
             try await channel.call(ConfirmSelect())
         } catch {
             return error
         }
         let template = PublishTemplate(exchange: "", routingKey: queue, properties: BasicProperties(deliveryMode: 2))
         @Sendable func beat(_ channel: ClientChannel) {
-            guard !tally.isOver else { return }
+            guard !tally.value.isOver else { return }
             channel.onBeat(of: ProbeReading.interval, beat)
-            guard tally.unconfirmed.count < Self.maxUnconfirmed, channel.isWritable else { return }
+            guard tally.value.unconfirmed.count < Self.maxUnconfirmed, channel.isWritable else { return }
             let number = ledger.withLock { $0.publish() }
-            tally.lastTag += 1
-            tally.unconfirmed.append((tally.lastTag, number))
+            tally.value.recordPublish(number)
             Array(String(number).utf8).withUnsafeBytes { channel.publish(template, body: $0) }
         }
         channel.onLoop(beat)
-        defer { channel.onLoop { _ in tally.isOver = true } }
-        return await tally.failures.stream.first { _ in true }
+        defer { channel.onLoop { _ in tally.value.isOver = true } }
+        return await failures.first { _ in true }
     }
 
-    private func listen(to channel: ClientChannel, _ route: ProbeLedger.Route, _ tally: Tally) {
+    private func listen(
+        to channel: ClientChannel, _ route: ProbeLedger.Route, _ tally: NIOLoopBoundBox<Tally>,
+        _ fail: AsyncStream<ClientError>.Continuation
+    ) {
         channel.onConfirm = { [self] tag, multiple, isAck in
-            let isMeant = { (entry: (tag: UInt64, number: Int)) in entry.tag == tag || multiple && entry.tag < tag }
-            for entry in tally.unconfirmed where isAck && isMeant(entry) {
+            let isSettled = { (entry: (tag: UInt64, number: Int)) in multiple ? entry.tag <= tag : entry.tag == tag }
+            for entry in tally.value.unconfirmed where isAck && isSettled(entry) {
                 ledger.withLock { $0.confirm(entry.number, on: route, at: now()) }
             }
-            tally.unconfirmed.removeAll(where: isMeant)
-            tally.refusals = isAck ? 0 : tally.refusals + 1
-            if tally.refusals >= Self.maxRefusals { tally.fail(.unreachable("every message was refused")) }
+            tally.value.unconfirmed.removeAll(where: isSettled)
+            tally.value.refusals = isAck ? 0 : tally.value.refusals + 1
+            if tally.value.refusals >= Self.maxRefusals { fail.yield(.unreachable("every message was refused")) }
         }
-        channel.onEnd = { tally.fail($0) }
+        channel.onEnd = { fail.yield($0) }
     }
 
-    /// The state of one channel. Except for `failures` it is used only on the connection's event loop.
-    private final class Tally: @unchecked Sendable {
-        var lastTag: UInt64 = 0
+    /// The state of one publishing channel.
+    private struct Tally {
+        private var lastTag: UInt64 = 0
         var unconfirmed: [(tag: UInt64, number: Int)] = []
+        /// The number of nacks since the last ack.
         var refusals = 0
         var isOver = false
-        let failures = AsyncStream.makeStream(of: ClientError.self)
 
-        func fail(_ error: ClientError) { failures.continuation.yield(error) }
+        mutating func recordPublish(_ number: Int) {
+            lastTag += 1
+            unconfirmed.append((lastTag, number))
+        }
     }
 }

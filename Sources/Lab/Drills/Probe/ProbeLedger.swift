@@ -1,9 +1,9 @@
 import WarrenDrillModel
 import WarrenManagementModel
 
-/// The bookkeeping of a probe, without sockets and clock. Times are milliseconds.
+/// Counts a probe's messages and outages. It does no I/O and reads no clock. All times are in milliseconds.
 struct ProbeLedger: Sendable {
-    /// The way through one node into one queue.
+    /// The path of a publish through one node into one queue. Both are indices.
     struct Route: Hashable, Sendable {
         let node: Int
         let queue: Int
@@ -48,7 +48,7 @@ struct ProbeLedger: Sendable {
         routes = [[Track]](repeating: self.queues, count: nodes.count)
     }
 
-    /// The number for a new message.
+    /// Records a publish and returns the message's number.
     mutating func publish() -> Int {
         published += 1
         undelivered[published] = .some(nil)
@@ -70,10 +70,10 @@ struct ProbeLedger: Sendable {
     mutating func note(trouble: String?, of node: Int) { totals.nodes[node].trouble = trouble }
 
     mutating func reading(at now: Double) -> ProbeReading {
-        let troubledAt = routes.joined().compactMap { $0.outages(at: now).last.map { $0.to ?? now } }.max()
+        let lastOutageEnd = routes.joined().compactMap { $0.outages(at: now).last.map { $0.to ?? now } }.max()
         var awaited = 0
         for case let (number, confirmedAt?) in undelivered where now - confirmedAt > Self.deliveryTime {
-            guard now - max(confirmedAt, troubledAt ?? confirmedAt) >= Self.lossTime else {
+            guard now - max(confirmedAt, lastOutageEnd ?? confirmedAt) >= Self.lossTime else {
                 awaited += 1
                 continue
             }
@@ -81,15 +81,17 @@ struct ProbeLedger: Sendable {
             lost.insert(number)
         }
         var reading = totals
-        (reading.end, reading.lost, reading.awaited) = (now, lost.count, awaited)
-        for place in routes.indices {
-            reading.nodes[place].outages = Self.joined(routes[place].flatMap { $0.outages(at: now) })
+        reading.end = now
+        reading.lost = lost.count
+        reading.awaited = awaited
+        for index in routes.indices {
+            reading.nodes[index].outages = Self.joined(routes[index].flatMap { $0.outages(at: now) })
         }
-        for place in queues.indices { reading.queues[place].outages = queues[place].outages(at: now) }
+        for index in queues.indices { reading.queues[index].outages = queues[index].outages(at: now) }
         return reading
     }
 
-    /// Makes one of the outages that overlap.
+    /// Merges overlapping outages.
     private static func joined(_ outages: [ProbeReading.Outage]) -> [ProbeReading.Outage] {
         var joined: [ProbeReading.Outage] = []
         for outage in outages.sorted(by: { $0.from < $1.from }) {

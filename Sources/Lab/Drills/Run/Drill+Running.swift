@@ -2,8 +2,13 @@ package import WarrenDrillModel
 import WarrenManagementModel
 
 extension Drill {
-    /// Runs the drill, and returns when the nodes that it crashed are up again and its queues are deleted. So it does if
-    /// the task is cancelled. `progress` gets the report so far before each step.
+    /// Runs the drill and returns its report. Before it returns, it restarts the nodes that it crashed and deletes its
+    /// queues, even if the task is cancelled. Errors are listed among the report's problems.
+    ///
+    /// - Parameters:
+    ///   - target: The broker, and what the drill may do to it.
+    ///   - options: How long the drill runs, and its random seed.
+    ///   - progress: Receives the report so far before each step.
     package func run(
         on target: DrillTarget, options: DrillOptions = DrillOptions(),
         progress: @escaping @Sendable (DrillReport) -> Void = { _ in }
@@ -25,7 +30,7 @@ extension Drill {
         } catch {
             bench.note(problem: Task.isCancelled ? "The drill was stopped." : "The drill was aborted: \(error)")
         }
-        // A new task, because this one may be cancelled.
+        // The cleanup needs a new task, because this one may be cancelled.
         return await Task { await bench.finish() }.value
     }
 }

@@ -48,7 +48,7 @@ final class DrillClient: Sendable {
     struct Seen {
         var answers: [Answer] = []
         var deliveries: [Delivery] = []
-        /// Why the channel has ended, or its consumer.
+        /// The error that ended the channel or its consumer.
         var end: ClientError?
         fileprivate var isClosed = false
         fileprivate var isConfirming = false
@@ -59,7 +59,7 @@ final class DrillClient: Sendable {
         fileprivate var returned: Set<Int> = []
     }
 
-    /// How long a broker may take to answer a method. There is time for a second attempt.
+    /// How long a broker may take to answer a method. This leaves time for a second attempt.
     static let replyLimit = DrillRun.patience / 2
 
     let node: DrillNode
@@ -85,7 +85,7 @@ final class DrillClient: Sendable {
             }
             channel.onDelivery = { [weak self] in self?.handle($0) }
             channel.onEnd = { [weak self] error in self?.seen.withLock { $0.end = $0.end ?? error } }
-            // It may have ended since it was opened.
+            // The channel may have ended since it was opened.
             if let failure = channel.failure { channel.onEnd?(failure) }
             channel.onCancel = { [weak self] _ in
                 self?.seen.withLock { $0.end = $0.end ?? .refused(code: 404, text: "it has cancelled the consumer") }
@@ -132,17 +132,20 @@ final class DrillClient: Sendable {
         return Int(found.messageCount)
     }
 
-    /// Waits until something has happened. Throws the error that ended the channel before that.
-    func wait(for what: String, within limit: Duration = DrillRun.patience, until isThere: (Seen) -> Bool) async throws
+    /// Waits until `condition` returns true.
+    /// - Throws: The error that ends the channel first, `DrillError.late` after `limit`, or `DrillError.setup` if the
+    ///   broker blocks publishers.
+    func wait(for what: String, within limit: Duration = DrillRun.patience, until condition: (Seen) -> Bool)
+        async throws
     {
         let deadline = ContinuousClock.now + limit
-        var nextLook = ContinuousClock.now + Self.blockLook
+        var nextCheck = ContinuousClock.now + Self.blockCheckInterval
         while true {
-            if .now > nextLook {
+            if .now > nextCheck {
                 try await checkNotBlocked()
-                nextLook += Self.blockLook
+                nextCheck += Self.blockCheckInterval
             }
-            let (isDone, end) = seen.withLock { (isThere($0), $0.end) }
+            let (isDone, end) = seen.withLock { (condition($0), $0.end) }
             if isDone { return }
             if let end { throw end }
             guard .now < deadline else { throw DrillError.late(what, limit) }
@@ -150,10 +153,10 @@ final class DrillClient: Sendable {
         }
     }
 
-    /// How often a waiting client looks whether the broker blocks it.
-    private static let blockLook = Duration.seconds(2)
+    /// How often a waiting client checks whether the broker blocks it.
+    private static let blockCheckInterval = Duration.seconds(2)
 
-    /// A broker with an alarm takes no messages, which says nothing about a claim.
+    /// Throws if a resource alarm blocks publishers. That is a problem of the setup, and does not disprove a claim.
     private func checkNotBlocked() async throws {
         let reason = await withCheckedContinuation { answer in
             channel.onLoop { answer.resume(returning: $0.blockedReason) }
@@ -161,7 +164,7 @@ final class DrillClient: Sendable {
         if let reason { throw DrillError.setup("the broker blocks publishers: \(reason)") }
     }
 
-    /// Closes the connection in order.
+    /// Closes the connection gracefully.
     func close() async {
         guard !seen.withLock({ exchange(&$0.isClosed, with: true) }) else { return }
         await connection.close()
@@ -197,7 +200,7 @@ final class DrillClient: Sendable {
         }
     }
 
-    /// Publishes in confirm mode and returns the answers to all of it.
+    /// Publishes in confirm mode and returns the answers to all the messages.
     @discardableResult
     func publishAndWait(_ numbers: some Collection<Int> & Sendable, to route: Route) async throws -> [Answer] {
         publish(numbers, to: route)
@@ -205,7 +208,8 @@ final class DrillClient: Sendable {
         return takeAnswers()
     }
 
-    /// Publishes in confirm mode. Throws unless the broker confirms all of it: the experiment needs these messages.
+    /// Publishes in confirm mode. Throws unless the broker confirms every message, because the experiment depends on
+    /// them.
     func fill(_ numbers: some Collection<Int> & Sendable, to route: Route) async throws {
         let confirmed = try await publishAndWait(numbers, to: route).confirmed
         guard confirmed < numbers.count else { return }
@@ -224,7 +228,8 @@ final class DrillClient: Sendable {
                 guard let (number, at) = seen.open.removeValue(forKey: each) else { continue }
                 // LavinMQ 2.9 returns a mandatory message that a full queue refuses, and then nacks it.
                 let wasReturned = seen.returned.remove(number) != nil
-                let kind: Answer.Kind = !isAck ? .refused : wasReturned ? .returned : .confirmed
+                let kindOfAck: Answer.Kind = wasReturned ? .returned : .confirmed
+                let kind = isAck ? kindOfAck : .refused
                 seen.answers.append(Answer(number: number, kind: kind, at: now, waited: now - at))
             }
             if multiple { seen.tags.oldestOpen = max(seen.tags.oldestOpen, tag + 1) }
@@ -243,13 +248,13 @@ final class DrillClient: Sendable {
     /// The deliveries since the last call.
     func takeDeliveries() -> [Delivery] { seen.withLock { exchange(&$0.deliveries, with: []) } }
 
-    /// The same as soon as there are so many.
+    /// Waits for at least `count` new deliveries, and returns all new ones.
     func takeDeliveries(atLeast count: Int = 1, waitingFor what: String) async throws -> [Delivery] {
         try await wait(for: what) { $0.deliveries.count >= count }
         return takeDeliveries()
     }
 
-    /// Acknowledges all deliveries up to one.
+    /// Acknowledges a delivery and all earlier ones.
     func acknowledge(through delivery: Delivery) { channel.onLoop { $0.acknowledge(delivery.tag, multiple: true) } }
 
     private func handle(_ delivery: ClientChannel.Delivery) {
@@ -262,7 +267,7 @@ final class DrillClient: Sendable {
         if acks { channel.acknowledge(delivery.tag, multiple: false) }
     }
 
-    /// -1 for a message that no drill has published.
+    /// Returns the number with which a body begins, or -1 if the body is too short to be from a drill.
     private static func number(in body: UnsafeRawBufferPointer) -> Int {
         body.count < MemoryLayout<Int>.size ? -1 : body.loadUnaligned(as: Int.self)
     }

@@ -7,6 +7,6 @@ package struct DrillOptions: Sendable {
     /// The seed of the random choices, such as which node crashes when.
     package var seed = UInt64.random(in: 1...999_999)
 
-    /// The usual lengths, and a random seed.
+    /// Creates options with the default durations and a random seed.
     package init() {}
 }

@@ -7,7 +7,18 @@ internal import WarrenPattern
 /// Connections, declarations and nodes.
 extension DrillRun {
     /// A RabbitMQ on a busy machine takes minutes to start.
-    private static let startPatience = Duration.seconds(300)
+    private static let nodeStartTimeout = Duration.seconds(300)
+    /// The pause between two polls starts at the lower bound and doubles up to the upper bound.
+    private static let pollPauses = Duration.milliseconds(5)...Duration.milliseconds(250)
+    /// The broker deletes a drill's unused queues after this time, in case this process is killed.
+    private static let queueExpiryMilliseconds: Int32 = 3_600_000
+    /// The drill's policies have at least this priority, so that they outrank the broker's own.
+    private static let basePolicyPriority = 1_000_000
+    /// How long a queue may take to reach an expected length.
+    private static let countTimeout = Duration.seconds(10)
+    /// How long a publish may go unanswered before it is retried on a new channel.
+    private static let confirmTimeout = Duration.seconds(5)
+    private static let settlingTime = Duration.seconds(3)
 
     // MARK: Clients
 
@@ -21,7 +32,7 @@ extension DrillRun {
         return client
     }
 
-    /// The same in confirm mode.
+    /// A new connection whose channel is in confirm mode.
     func publisher(at node: DrillNode) async throws -> DrillClient {
         let client = try await connect(to: node)
         try await client.selectConfirms()
@@ -36,30 +47,30 @@ extension DrillRun {
         for client in clients { await client.close() }
     }
 
-    /// Looks again and again until there is a value. After a crash, connections and queues fail for a while, so errors
-    /// of the client count as "not yet".
+    /// Calls `poll` repeatedly until it returns a value. After a crash, connections and queues fail for a while, so
+    /// client errors count as "not yet".
     @discardableResult
     func wait<Value>(
-        for what: String, within limit: Duration = DrillRun.patience, _ look: () async throws -> Value?
+        for what: String, within limit: Duration = DrillRun.patience, _ poll: () async throws -> Value?
     ) async throws -> Value {
         let deadline = ContinuousClock.now + limit
         var reason = ""
-        var pause = Duration.milliseconds(5)
+        var pause = Self.pollPauses.lowerBound
         repeat {
             do {
-                if let value = try await look() { return value }
+                if let value = try await poll() { return value }
                 reason = ""
             } catch let error as ClientError {
                 if case .refused(code: 403, _) = error { throw error }
                 reason = " (\(error))"
             }
             try await Task.sleep(for: pause)
-            pause = min(pause * 2, .milliseconds(250))
+            pause = min(pause * 2, Self.pollPauses.upperBound)
         } while .now < deadline
         throw DrillError.late(what + reason, limit)
     }
 
-    /// Does some work on a connection of its own.
+    /// Runs `work` on a new connection, and closes the connection afterwards.
     func briefly<Value>(at node: DrillNode, _ work: (DrillClient) async throws -> Value) async throws -> Value {
         let client = try await connect(to: node)
         do {
@@ -83,8 +94,7 @@ extension DrillRun {
         try checkOperatorPolicies(for: queue)
         state.withLock { $0.queues.append(queue) }
         var arguments = arguments
-        // The broker cleans up an hour later if this program is killed.
-        arguments["x-expires"] = arguments["x-expires"] ?? .int32(3_600_000)
+        arguments["x-expires"] = arguments["x-expires"] ?? .int32(Self.queueExpiryMilliseconds)
         let method = QueueDeclare(queue: queue, durable: isDurable, autoDelete: isAutoDelete, arguments: arguments)
         do {
             _ = try await briefly(at: node) { try await $0.call(method) }
@@ -111,7 +121,7 @@ extension DrillRun {
     func setPolicy(_ definition: [String: JSONValue], for start: String) async throws {
         let policy = PolicyInfo(
             vhost: vhost, name: start + "*", pattern: "^" + start.replacing(".", with: "\\."),
-            priority: 1_000_000 + start.count, definition: definition)
+            priority: Self.basePolicyPriority + start.count, definition: definition)
         state.withLock { $0.policies.append(policy.name) }
         do {
             try await manage { endpoint throws(EndpointError) in try await endpoint.setPolicy(policy) }
@@ -128,7 +138,7 @@ extension DrillRun {
         let all = try await manage { endpoint throws(EndpointError) in try await endpoint.allPolicies(vhost: vhost) }
         state.withLock { $0.operatorPolicies = all?.filter(\.isOperator) ?? [] }
         try checkOperatorPolicies(for: prefix)
-        // Only one policy applies to an object. This one changes nothing.
+        // Only one policy applies to an object. This one displaces the others, and its limit is never reached.
         if all?.contains(where: { !$0.isOperator }) == true {
             try await setPolicy(["max-length": 2_000_000_000], for: prefix)
         }
@@ -171,10 +181,11 @@ extension DrillRun {
         }
     }
 
-    /// The number of ready messages as soon as it is the wanted one, or else after some seconds; nil for no queue.
+    /// Waits until a queue has `wanted` ready messages. If that takes too long, returns the actual number. Nil means
+    /// that the queue does not exist.
     func count(_ queue: String, at node: DrillNode, becoming wanted: Int?) async throws -> Int? {
         do {
-            try await wait(for: "a count", within: .seconds(10)) {
+            try await wait(for: "a count", within: Self.countTimeout) {
                 try await count(queue, at: node) == wanted ? true : nil
             }
             return wanted
@@ -183,8 +194,8 @@ extension DrillRun {
         }
     }
 
-    /// Takes all messages out of a queue, and returns their numbers in order. The broker's counts may be old after a
-    /// crash, so a last message marks the end.
+    /// Takes all messages out of a queue, and returns their numbers in order. The broker's counts may be stale after a
+    /// crash, so a marker message is published to find the end.
     func drain(_ queue: String, at node: DrillNode) async throws -> [Int] {
         var numbers: [Int] = []
         try await wait(for: "the messages of a queue") {
@@ -193,7 +204,7 @@ extension DrillRun {
                 try await client.selectConfirms()
                 client.publish([mark], to: .queue(queue))
                 // During an election a publish may get no answer. A careful client then tries again on a new channel.
-                let deadline = ContinuousClock.now + .seconds(5)
+                let deadline = ContinuousClock.now + Self.confirmTimeout
                 try await client.wait(for: "a confirm") { !$0.answers.isEmpty || .now > deadline }
                 guard client.takeAnswers().confirmed == 1 else { return nil }
                 try await client.consume(queue, prefetch: 1000, acks: .atOnce)
@@ -212,8 +223,8 @@ extension DrillRun {
         try await manage { endpoint throws(EndpointError) in try await endpoint.queue(vhost: vhost, name: queue) }
     }
 
-    /// The node that has a queue, or leads it. Without the management API: the node through which it was declared, which
-    /// is the default of all brokers.
+    /// Returns a queue's home node or leader. Without the management API it returns the node through which the queue
+    /// was declared, which is the default on all brokers.
     func home(of queue: String, declaredOn node: DrillNode) async throws -> DrillNode {
         guard !target.management.isEmpty, nodes.count > 1 else { return node }
         let name = try await wait(for: "the node of a queue") {
@@ -250,9 +261,9 @@ extension DrillRun {
     /// The nodes that are up.
     var running: [DrillNode] { state.withLock { state in state.nodes.filter { !state.down.contains($0) } } }
 
-    /// Lets another broker come to rest: the claims are about a broker in steady use. Warren gets no such grace.
+    /// Gives a broker other than Warren time to settle, because the claims are about a broker in steady use.
     func settle() async throws {
-        if product != "Warren", target.control != nil { try await Task.sleep(for: .seconds(3)) }
+        if product != "Warren", target.control != nil { try await Task.sleep(for: Self.settlingTime) }
     }
 
     /// Crashes a node, and makes sure that it is gone.
@@ -260,7 +271,7 @@ extension DrillRun {
         guard let control = target.control else { throw DrillError.skipped(target.whyNoCrashes) }
         let witness = try? await connect(to: node)
         try Task.checkCancellation()
-        // Before the command: one that fails, or acts late, may kill the node all the same.
+        // Mark the node as down first. A command that fails or acts late may still kill it.
         state.withLock { $0.down.append(node) }
         // A new task, so that the command is not cut short.
         try await Task { try await control.crash(node) }.value
@@ -272,7 +283,8 @@ extension DrillRun {
         }
     }
 
-    /// Starts the nodes that are down and waits until all accept clients. They start together: a node may wait for others.
+    /// Starts the nodes that are down and waits until all accept clients. They are started concurrently, because a node
+    /// may wait for the others.
     func restartAll() async throws {
         guard let control = target.control else { return }
         let down = state.withLock { $0.down }
@@ -290,7 +302,7 @@ extension DrillRun {
         }.value
         for node in nodes {
             do {
-                try await wait(for: "\(node.name) to start", within: Self.startPatience) {
+                try await wait(for: "\(node.name) to start", within: Self.nodeStartTimeout) {
                     try await briefly(at: node) { _ in true }
                 }
             } catch let error as DrillError {
@@ -304,11 +316,11 @@ extension FieldTable {
     /// The arguments of a classic queue. The type is named, because a vhost may have another default.
     static let classic: FieldTable = ["x-queue-type": .string("classic")]
 
-    /// The arguments of a quorum queue with so many members.
+    /// The arguments of a quorum queue with the given number of members.
     static func quorum(members: Int) -> FieldTable {
         ["x-queue-type": .string("quorum"), "x-quorum-initial-group-size": .int32(Int32(clamping: members))]
     }
 
-    /// The same with more arguments.
+    /// Returns these arguments followed by `more`.
     func with(_ more: FieldTable) -> FieldTable { FieldTable(pairs + more.pairs) }
 }

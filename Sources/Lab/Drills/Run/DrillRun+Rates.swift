@@ -1,10 +1,10 @@
 internal import WarrenLoad
 internal import WarrenManagementModel
 
-/// Measuring rates, and writing figures.
+/// Measuring publish rates.
 extension DrillRun {
-    /// Persistent messages a second that one publisher gets into a durable classic queue. There is no consumer: a broker
-    /// need not write a message that is acknowledged at once.
+    /// Measures how many persistent messages per second one publisher gets into a durable classic queue. There is no
+    /// consumer, because a broker need not write a message that is acknowledged at once.
     func rate(_ change: (inout LoadPlan) -> Void) async throws -> Double {
         var plan = LoadPlan()
         plan.consumers = 0
@@ -18,7 +18,7 @@ extension DrillRun {
         return Double(report.confirmed) / max(report.seconds, 1e-6)
     }
 
-    /// The same with confirms: the publisher waits for all of a batch.
+    /// Measures the rate of a publisher that waits for all confirms of each batch.
     func rate(confirmingBatchesOf size: Int) async throws -> Double {
         try await rate {
             $0.confirmWindow = size
@@ -26,7 +26,7 @@ extension DrillRun {
         }
     }
 
-    /// The same with confirms that arrive while the publisher goes on, with up to ``asynchronousWindow`` outstanding.
+    /// Measures the rate of a publisher that keeps publishing with up to ``asynchronousWindow`` unconfirmed messages.
     func asynchronousRate() async throws -> Double { try await rate { $0.confirmWindow = Self.asynchronousWindow } }
 
     static let asynchronousWindow = 10_000

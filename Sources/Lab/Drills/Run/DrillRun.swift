@@ -5,7 +5,7 @@ internal import WarrenBasics
 internal import WarrenDrillModel
 internal import WarrenManagementModel
 
-/// Why a step of a drill did not get to its end.
+/// Why a step of a drill did not finish.
 enum DrillError: Error, CustomStringConvertible {
     /// The broker did not do in time what the claim says; the claim fails.
     case late(String, Duration)
@@ -62,7 +62,7 @@ final class DrillRun: Sendable {
         var queues: [String] = []
         var exchanges: [String] = []
         var policies: [String] = []
-        /// The broker's own.
+        /// The operator policies that the broker already had.
         var operatorPolicies: [PolicyInfo] = []
     }
 
@@ -72,7 +72,7 @@ final class DrillRun: Sendable {
     let target: DrillTarget
     let options: DrillOptions
     let state: Mutex<State>
-    /// The beginning of the names of all its queues, exchanges and policies.
+    /// The name prefix of all the run's queues, exchanges and policies.
     let prefix = "warren.drill.\(String(UInt32.random(in: 1 << 28 ... .max), radix: 16))."
     private let progress: @Sendable (DrillReport) -> Void
     private let begin = ContinuousClock.now
@@ -128,10 +128,10 @@ final class DrillRun: Sendable {
         await closeClients()
     }
 
-    /// Tells what a long experiment has seen so far.
-    func tell(_ saw: String) { change { $0.checks[$0.checks.count - 1].saw = saw } }
+    /// Reports what a long experiment has seen so far.
+    func reportProgress(_ saw: String) { change { $0.checks[$0.checks.count - 1].saw = saw } }
 
-    /// Adds a sentence, with a full stop unless it ends in a broker's text that has one.
+    /// Adds a problem to the report, and ends it with a full stop if it has none.
     func note(problem: String) {
         state.withLock { $0.report.problems.append(problem.hasSuffix(".") ? problem : problem + ".") }
     }
@@ -157,7 +157,7 @@ final class DrillRun: Sendable {
         progress(report)
     }
 
-    /// Connects to every node, finds its name, and checks that nothing else decides the verdicts.
+    /// Connects to every node, finds its name, and checks that no policy or alarm would distort the results.
     func prepare() async throws {
         for (place, uri) in target.nodes.enumerated() {
             let client = try await connect(to: DrillNode(place: place, name: "\(uri)", uri: uri))
@@ -178,14 +178,15 @@ final class DrillRun: Sendable {
         let broker = "\(state.withLock { $0.product }), \(size)"
         change { $0.broker = broker }
         try await shieldFromPolicies()
-        // A broker tells only a publisher that it has an alarm. This message reaches no queue.
+        // A broker reports an alarm only to publishers, so publish one message that reaches no queue.
         _ = try await briefly(at: first) { client in
             try await client.selectConfirms()
             return try await client.publishAndWait([0], to: .queue(prefix))
         }
     }
 
-    /// An exclusive queue is on the node of its connection, and the management API names that node.
+    /// Returns the name of a client's node. It declares an exclusive queue, which is always placed on that node, and
+    /// asks the management API where the queue is.
     private func name(of client: DrillClient) async throws -> String? {
         guard !target.management.isEmpty else { return nil }
         let queue = prefix + "node-\(client.node.place)"

@@ -8,7 +8,7 @@ import WarrenManagementModel
 
 /// Runs each drill on a new cluster of three nodes in this process, and cuts their power.
 package struct ScratchCluster: DrillRunning {
-    /// Short enough to wait for, and longer than the drill `acks` holds a delivery in its other steps.
+    /// This is short enough to wait for, but longer than the other steps of the `acks` drill hold a delivery.
     private static let ackTimeout = Duration.seconds(3)
 
     private let options: DrillOptions
@@ -42,7 +42,7 @@ package struct ScratchCluster: DrillRunning {
 /// Runs drills on the broker of a console, and crashes none of its nodes.
 package struct BrokerDrills: DrillRunning {
     let management: [DrillTarget.Endpoint]
-    /// The vhost of the context; nil for that of the addresses.
+    /// The context's vhost, or nil to use the vhost of the addresses.
     var vhost: String?
     let addresses: ProvenAddresses
 

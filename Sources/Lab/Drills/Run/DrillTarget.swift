@@ -12,12 +12,12 @@ package struct DrillTarget: Sendable {
     package var management: [Endpoint]
     /// Crashes and restarts nodes. Without it, steps that need a crash are skipped.
     package var control: (any NodeControl)?
-    /// What a report says of steps that are skipped without ``control``.
+    /// The reason that a report gives for steps that are skipped because ``control`` is nil.
     package var whyNoCrashes = "no way to crash a node was given"
     /// The broker's time limit for an ack, if it is short enough to wait for.
     package var ackTimeout: Duration?
 
-    /// A broker with at least one node.
+    /// Creates a target. `nodes` must not be empty.
     package init(nodes: [AMQPURI], management: [Endpoint] = [], control: (any NodeControl)? = nil) {
         precondition(!nodes.isEmpty, "a drill needs a node")
         self.nodes = nodes
@@ -28,7 +28,7 @@ package struct DrillTarget: Sendable {
 
 /// A node of a ``DrillTarget``.
 package struct DrillNode: Hashable, Sendable {
-    /// Its place among the target's nodes, from 0.
+    /// Its index among the target's nodes, from 0.
     package let place: Int
     /// Its name in the management API, such as rabbit@mq-1. Without that API: "HOST:PORT".
     package let name: String
@@ -54,10 +54,10 @@ package struct PowerSwitch: NodeControl {
 
     package init(_ cluster: any FaultInjecting) { self.cluster = cluster }
 
-    /// True.
+    /// Always true, because a crash drops unsynced writes.
     package var cutsPower: Bool { true }
 
-    /// Ends the node, and takes from its files what it has not synced.
+    /// Kills the node and discards the writes that it has not synced.
     package func crash(_ node: DrillNode) async throws { try await cluster.inject(.node(node.name, .powerLoss)) }
 
     /// Starts the node from its files.

@@ -1,8 +1,8 @@
 internal import Synchronization
 internal import WarrenAMQPClient
 
-/// Publishers and consumers as a careful application has them, while nodes crash. A publisher sends again what was not
-/// confirmed, a consumer acknowledges after its work, and both connect to the next node when theirs fails.
+/// Publishers and consumers that behave like a careful application while nodes crash. A publisher resends unconfirmed
+/// messages, a consumer acknowledges only after its work, and both connect to the next node when theirs fails.
 final class Traffic: Sendable {
     /// What became of each message.
     struct Ledger {
@@ -47,10 +47,13 @@ final class Traffic: Sendable {
 
     enum Role { case publisher, consumer }
 
-    /// Each publisher sends so many messages in each step, if fewer than `window` are unconfirmed: 2,000 a second at most.
-    private static let (step, batch, window) = (Duration.milliseconds(5), 10, 500)
-    /// Without an answer for so long, a publisher changes to the next node.
-    private static let silence = Duration.seconds(5)
+    /// Each publisher sends one batch per interval, which is at most 2,000 messages a second.
+    private static let batchInterval = Duration.milliseconds(5)
+    private static let batchSize = 10
+    /// A publisher sends no new messages while this many are unconfirmed.
+    private static let maxUnconfirmed = 500
+    /// A publisher switches to the next node after this time without a confirm.
+    private static let confirmTimeout = Duration.seconds(5)
     private static let prefetch = 100
 
     private let bench: DrillRun
@@ -67,8 +70,8 @@ final class Traffic: Sendable {
 
     var ledger: Ledger { state.withLock { $0 } }
 
-    /// Runs clients that begin at these nodes, while `meanwhile` does its crashes. Then it waits until every message is
-    /// confirmed, and takes what is left in the queue.
+    /// Runs one client for each of the given nodes while `meanwhile` causes crashes. Then it waits until every message
+    /// is confirmed, and drains the queue.
     func run(publishers: [DrillNode], consumers: [DrillNode] = [], meanwhile: () async throws -> Void) async throws {
         try await withThrowingTaskGroup(of: Void.self) { group in
             for node in publishers { group.addTask { await self.keepConnected(from: node, self.publish) } }
@@ -85,16 +88,16 @@ final class Traffic: Sendable {
         state.withLock { ledger in for number in rest { ledger.process(number) } }
     }
 
-    /// Waits until so many more messages are confirmed.
+    /// Waits for `count` more confirms.
     func waitForConfirms(_ count: Int) async throws {
         let wanted = state.withLock { $0.confirmed } + count
         try await bench.wait(for: "\(count) more confirms") { state.withLock { $0.confirmed } >= wanted ? true : nil }
     }
 
-    /// Forgets the pauses so far.
+    /// Resets the longest pause, so that it measures only the outage that follows.
     func beginOutage() { state.withLock { $0.longestPause = .zero } }
 
-    /// Lets the next client that has messages under way die with them, and waits for that.
+    /// Crashes the next client in this role that has messages in flight, and waits until that has happened.
     func crash(_ role: Role) async throws {
         state.withLock { _ = $0.wantedCrashes.insert(role) }
         try await bench.wait(for: "an active client") {
@@ -104,7 +107,8 @@ final class Traffic: Sendable {
 
     private func mustCrash(_ role: Role) -> Bool { state.withLock { $0.wantedCrashes.remove(role) != nil } }
 
-    /// Deliveries that a crashed client held come back a moment later, so the last reading of the queue could miss them.
+    /// Waits while the consumers make progress. A crashed client's deliveries are requeued a moment later, so draining
+    /// the queue at once could miss them.
     private func waitWhileDelivering() async throws {
         var before = -1
         var since = ContinuousClock.now
@@ -126,7 +130,7 @@ final class Traffic: Sendable {
             do {
                 try await work(nodes[place % nodes.count])
             } catch {
-                // Every error of a client means the same here: try the next node. The ledger shows what was lost.
+                // Try the next node, whatever the error was. The ledger shows what was lost.
                 place += 1
                 try? await Task.sleep(for: .milliseconds(20))
             }
@@ -142,13 +146,13 @@ final class Traffic: Sendable {
             while true {
                 let numbers = state.withLock { ledger in
                     ledger.resent += ledger.unconfirmed.count
-                    let wantsNew = ledger.isPublishing && open.count < Self.window
-                    return exchange(&ledger.unconfirmed, with: []) + ledger.newNumbers(wantsNew ? Self.batch : 0)
+                    let wantsNew = ledger.isPublishing && open.count < Self.maxUnconfirmed
+                    return exchange(&ledger.unconfirmed, with: []) + ledger.newNumbers(wantsNew ? Self.batchSize : 0)
                 }
                 if open.isEmpty { answeredAt = .now }
                 open.formUnion(numbers)
                 client.publish(numbers, to: route)
-                try await Task.sleep(for: Self.step)
+                try await Task.sleep(for: Self.batchInterval)
                 if !numbers.isEmpty, mustCrash(.publisher) { return await client.crash() }
                 let answers = client.takeAnswers()
                 for answer in answers where answer.kind == .confirmed {
@@ -158,8 +162,8 @@ final class Traffic: Sendable {
                 }
                 if let end = client.end { throw end }
                 // After the loss of a node, some channels of RabbitMQ 3.10 refuse every message; a new one accepts them.
-                guard answers.confirmed == answers.count, .now - answeredAt < Self.silence else {
-                    throw DrillError.late("a confirm", Self.silence)
+                guard answers.confirmed == answers.count, .now - answeredAt < Self.confirmTimeout else {
+                    throw DrillError.late("a confirm", Self.confirmTimeout)
                 }
             }
         }

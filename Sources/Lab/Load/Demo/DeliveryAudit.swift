@@ -18,7 +18,7 @@
 struct DeliveryAudit: Sendable {
     /// Time with a consumer attached after which a missing message is lost, if a later one was delivered; milliseconds.
     static let patience: UInt64 = 5_000
-    /// The same if no later message was delivered, milliseconds.
+    /// Like ``patience``, but for the case that no later message was delivered.
     static let drainPatience: UInt64 = 30_000
 
     struct Counts: Hashable, Sendable {
@@ -42,9 +42,9 @@ struct DeliveryAudit: Sendable {
     }
 
     private var ledgers: [DeliveryLedger]
-    private var listeners = 0
-    private var listenedBefore: UInt64 = 0
-    private var listeningSince: UInt64 = 0
+    private var consumerCount = 0
+    private var earlierAttachedTime: UInt64 = 0
+    private var attachedSince: UInt64 = 0
 
     /// An audit for `publishers` publishers, numbered from 0.
     init(publishers: Int, ledger: DeliveryLedger = DeliveryLedger()) {
@@ -64,12 +64,12 @@ struct DeliveryAudit: Sendable {
 
     /// The broker has confirmed, or refused, a message.
     mutating func settled(_ number: UInt64, by publisher: Int, isConfirmed: Bool, at now: UInt64) {
-        ledgers[publisher].settle(number, isConfirmed ? .confirmed : .refused, at: listened(by: now))
+        ledgers[publisher].settle(number, isConfirmed ? .confirmed : .refused, at: attachedTime(by: now))
     }
 
     /// The broker has confirmed, or refused, all messages up to `number` that were still open.
     mutating func settled(through number: UInt64, by publisher: Int, isConfirmed: Bool, at now: UInt64) {
-        ledgers[publisher].settle(through: number, isConfirmed ? .confirmed : .refused, at: listened(by: now))
+        ledgers[publisher].settle(through: number, isConfirmed ? .confirmed : .refused, at: attachedTime(by: now))
     }
 
     /// A publisher's connection has ended: the outcome of its open publishes is unknown.
@@ -79,46 +79,47 @@ struct DeliveryAudit: Sendable {
 
     /// A consumer was attached.
     mutating func attached(at now: UInt64) {
-        if listeners == 0 { listeningSince = now }
-        listeners += 1
+        if consumerCount == 0 { attachedSince = now }
+        consumerCount += 1
     }
 
     /// A consumer was detached.
     mutating func detached(at now: UInt64) {
-        guard listeners > 0 else { return }
-        if listeners == 1 { listenedBefore = listened(by: now) }
-        listeners -= 1
+        guard consumerCount > 0 else { return }
+        if consumerCount == 1 { earlierAttachedTime = attachedTime(by: now) }
+        consumerCount -= 1
     }
 
     /// A message was delivered. It is ignored if its publisher is not in this audit.
     mutating func received(_ number: UInt64, from publisher: Int, isRedelivered: Bool, at now: UInt64) {
         guard ledgers.indices.contains(publisher) else { return }
-        ledgers[publisher].receive(number, isRedelivered: isRedelivered, at: listened(by: now))
+        ledgers[publisher].receive(number, isRedelivered: isRedelivered, at: attachedTime(by: now))
     }
 
     /// The user deleted or purged the queue: its messages will not be delivered, and do not count as lost.
     mutating func queueEmptied() {
-        for place in ledgers.indices { ledgers[place].excuse() }
+        for index in ledgers.indices { ledgers[index].excuse() }
     }
 
     // MARK: Losses
 
     /// Counts overdue messages as lost.
-    mutating func look(at now: UInt64) {
-        let listened = listened(by: now)
-        for place in ledgers.indices {
-            ledgers[place].giveUp(
-                at: listened, afterGap: Self.patience, afterSilence: listeners > 0 ? Self.drainPatience : .max)
+    mutating func countOverdue(at now: UInt64) {
+        let attachedTime = attachedTime(by: now)
+        for index in ledgers.indices {
+            ledgers[index].countLosses(
+                at: attachedTime, afterGap: Self.patience, afterSilence: consumerCount > 0 ? Self.drainPatience : .max)
         }
     }
 
-    /// Counts all confirmed messages that were not delivered as lost. For the end, when the queue has been drained.
+    /// Counts all confirmed messages that were not delivered as lost. Call this at the end, when the queue has been
+    /// drained.
     mutating func close() {
-        for place in ledgers.indices { ledgers[place].giveUp(at: .max, afterGap: 0, afterSilence: 0) }
+        for index in ledgers.indices { ledgers[index].countLosses(at: .max, afterGap: 0, afterSilence: 0) }
     }
 
     /// Total time with a consumer attached, milliseconds.
-    private func listened(by now: UInt64) -> UInt64 {
-        listeners > 0 ? listenedBefore + now - min(now, listeningSince) : listenedBefore
+    private func attachedTime(by now: UInt64) -> UInt64 {
+        consumerCount > 0 ? earlierAttachedTime + now - min(now, attachedSince) : earlierAttachedTime
     }
 }

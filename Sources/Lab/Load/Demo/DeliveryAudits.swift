@@ -28,16 +28,16 @@ final class DeliveryAudits: Sendable {
     /// Changes the audit of a queue, if it has one.
     func write<Value: Sendable>(_ queue: String, _ entry: (inout DeliveryAudit) -> Value) -> Value? {
         audits.withLock { audits in
-            // In place: otherwise every entry would copy the whole audit.
+            // Change the audit in place. Otherwise every call would copy it.
             audits.index(forKey: queue).map { entry(&audits.values[$0]) }
         }
     }
 
     /// Counts overdue messages as lost.
-    func look() {
+    func countOverdue() {
         audits.withLock { audits in
             let now = Self.now
-            for queue in audits.keys.sorted() { audits[queue]?.look(at: now) }
+            for queue in audits.keys.sorted() { audits[queue]?.countOverdue(at: now) }
         }
     }
 
@@ -62,9 +62,10 @@ final class DeliveryAudits: Sendable {
 }
 
 /// Counts the time in which the process runs. While the user has suspended it (ctrl-z), nothing can be delivered, and
-/// the audits would take every message for lost.
+/// the audits would count every message as lost.
 struct DemoClock {
-    /// Longest time between two calls that counts in full, milliseconds: the demo looks at the clock all the time.
+    /// A longer time between two calls counts as only this many milliseconds. A running demo reads the clock far more
+    /// often.
     private static let maxStep: UInt64 = 1_000
     private var last: UInt64 = 0
     private var passed: UInt64 = 0

@@ -1,6 +1,6 @@
 internal import NIOCore
 
-/// The messages of one publisher to one queue, from the oldest unfinished one on: see ``DeliveryAudit``.
+/// Tracks the messages of one publisher to one queue, starting at the oldest unfinished one. See ``DeliveryAudit``.
 struct DeliveryLedger: Sendable {
     /// Maximum number of messages in `entries`; older ones are not checked.
     var maxEntries = 65_536
@@ -11,8 +11,8 @@ struct DeliveryLedger: Sendable {
     enum PublishOutcome: UInt8 { case none, confirmed, refused, unknown }
 
     private struct Entry {
-        var word = PublishOutcome.none
-        var hasCome = false
+        var outcome = PublishOutcome.none
+        var isDelivered = false
         /// Total time with a consumer attached when the message was confirmed, milliseconds.
         var since: UInt64 = 0
     }
@@ -23,16 +23,16 @@ struct DeliveryLedger: Sendable {
     private var first: UInt64 = 1
     /// The broker has answered all publishes before this number.
     private var firstOpen: UInt64 = 1
-    private var latestCame: UInt64 = 0
+    private var latestDelivered: UInt64 = 0
     private var latestConfirmed: UInt64 = 0
     /// Total time with a consumer attached when the last message was delivered, milliseconds.
-    private var lastCameAt: UInt64 = 0
+    private var lastDeliveryTime: UInt64 = 0
     /// Total time with a consumer attached when a message after the first entry was delivered, while the first is
     /// missing.
     private var gapSince: UInt64?
     /// Messages before the first entry that left `entries` undelivered, ascending: whether each was delivered later,
     /// and whether it counts as lost.
-    private var strays = CircularBuffer<(number: UInt64, hasCome: Bool, isLost: Bool)>()
+    private var strays = CircularBuffer<(number: UInt64, isDelivered: Bool, isLost: Bool)>()
     /// Messages up to this number are forgotten.
     private var forgotten: UInt64 = 0
     /// Undelivered messages before this number are not expected any more.
@@ -52,55 +52,55 @@ struct DeliveryLedger: Sendable {
     /// Stops checking the oldest message.
     private mutating func forget() {
         let oldest = entries.removeFirst()
-        if oldest.word == .confirmed, !oldest.hasCome { awaited -= 1 }
+        if oldest.outcome == .confirmed, !oldest.isDelivered { awaited -= 1 }
         forgotten = first
         first += 1
         firstOpen = max(firstOpen, first)
         strays.removeAll()
     }
 
-    mutating func settle(_ number: UInt64, _ word: PublishOutcome, at listened: UInt64) {
+    mutating func settle(_ number: UInt64, _ outcome: PublishOutcome, at attachedTime: UInt64) {
         guard number >= first, number < next else { return }
-        let place = Int(number - first)
-        guard entries[offset: place].word == .none else { return }
-        entries[offset: place].word = word
-        entries[offset: place].since = listened
-        switch word {
+        let index = Int(number - first)
+        guard entries[offset: index].outcome == .none else { return }
+        entries[offset: index].outcome = outcome
+        entries[offset: index].since = attachedTime
+        switch outcome {
         case .confirmed:
             counts.confirmed += 1
             latestConfirmed = max(latestConfirmed, number)
-            if entries[offset: place].hasCome { break }
-            if number < excused { entries[offset: place].word = .unknown } else { awaited += 1 }
+            if entries[offset: index].isDelivered { break }
+            if number < excused { entries[offset: index].outcome = .unknown } else { awaited += 1 }
         case .refused: counts.refused += 1
         case .unknown: counts.unknown += 1
         case .none: break
         }
-        if place == 0 { advance() }
+        if index == 0 { advance() }
     }
 
-    mutating func settle(through number: UInt64, _ word: PublishOutcome, at listened: UInt64) {
+    mutating func settle(through number: UInt64, _ outcome: PublishOutcome, at attachedTime: UInt64) {
         while firstOpen < next, firstOpen <= number {
             let open = firstOpen
             firstOpen += 1
-            settle(open, word, at: listened)
+            settle(open, outcome, at: attachedTime)
         }
     }
 
-    mutating func receive(_ number: UInt64, isRedelivered: Bool, at listened: UInt64) {
+    mutating func receive(_ number: UInt64, isRedelivered: Bool, at attachedTime: UInt64) {
         guard number < next, number > 0 else { return }
-        lastCameAt = max(lastCameAt, listened)
+        lastDeliveryTime = max(lastDeliveryTime, attachedTime)
         let before = first
-        defer { if first != before || gapSince == nil { gapSince = latestCame > first ? listened : nil } }
+        defer { if first != before || gapSince == nil { gapSince = latestDelivered > first ? attachedTime : nil } }
         guard number >= first else { return receiveLate(number, isRedelivered: isRedelivered) }
-        latestCame = max(latestCame, number)
-        let place = Int(number - first)
-        if entries[offset: place].hasCome {
+        latestDelivered = max(latestDelivered, number)
+        let index = Int(number - first)
+        if entries[offset: index].isDelivered {
             if !isRedelivered { counts.duplicated += 1 }
             return
         }
-        entries[offset: place].hasCome = true
-        if entries[offset: place].word == .confirmed { awaited -= 1 }
-        if place == 0 { advance() }
+        entries[offset: index].isDelivered = true
+        if entries[offset: index].outcome == .confirmed { awaited -= 1 }
+        if index == 0 { advance() }
     }
 
     private mutating func receiveLate(_ number: UInt64, isRedelivered: Bool) {
@@ -111,10 +111,10 @@ struct DeliveryLedger: Sendable {
             let middle = (low + high) / 2
             if strays[offset: middle].number < number { low = middle + 1 } else { high = middle }
         }
-        if low < strays.count, strays[offset: low].number == number, !strays[offset: low].hasCome {
+        if low < strays.count, strays[offset: low].number == number, !strays[offset: low].isDelivered {
             if strays[offset: low].isLost { counts.lost -= 1 }
-            strays[offset: low] = (number, hasCome: true, isLost: false)
-            while strays.first?.hasCome == true { strays.removeFirst() }
+            strays[offset: low] = (number, isDelivered: true, isLost: false)
+            while strays.first?.isDelivered == true { strays.removeFirst() }
         } else if number > forgotten, !isRedelivered {
             counts.duplicated += 1
         }
@@ -122,14 +122,14 @@ struct DeliveryLedger: Sendable {
 
     /// Removes finished messages from the front.
     private mutating func advance() {
-        while let entry = entries.first, entry.word != .none, entry.hasCome || entry.word != .confirmed {
-            putAway(isLost: false)
+        while let entry = entries.first, entry.outcome != .none, entry.isDelivered || entry.outcome != .confirmed {
+            retireFirst(isLost: false)
         }
     }
 
-    private mutating func putAway(isLost: Bool) {
-        if !entries.removeFirst().hasCome {
-            strays.append((number: first, hasCome: false, isLost: isLost))
+    private mutating func retireFirst(isLost: Bool) {
+        if !entries.removeFirst().isDelivered {
+            strays.append((number: first, isDelivered: false, isLost: isLost))
             if strays.count > maxStrays { forgotten = max(forgotten, strays.removeFirst().number) }
         }
         first += 1
@@ -138,27 +138,28 @@ struct DeliveryLedger: Sendable {
 
     /// Counts overdue confirmed messages as lost: after `afterGap` if a later message was delivered, otherwise after
     /// `afterSilence`.
-    mutating func giveUp(at listened: UInt64, afterGap: UInt64, afterSilence: UInt64) {
-        while let entry = entries.first, entry.word == .confirmed, !entry.hasCome {
+    mutating func countLosses(at attachedTime: UInt64, afterGap: UInt64, afterSilence: UInt64) {
+        while let entry = entries.first, entry.outcome == .confirmed, !entry.isDelivered {
             // While messages are delivered in order they are only late, however long the queue is.
-            func waited(_ since: UInt64) -> UInt64 { listened - min(listened, max(since, entry.since)) }
-            let isOverdue =
-                waited(gapSince ?? 0) >= afterGap && latestCame > first
-                || waited(lastCameAt) >= afterSilence && (latestConfirmed > first || afterSilence == 0)
-            guard isOverdue else { return }
+            func waited(_ since: UInt64) -> UInt64 { attachedTime - min(attachedTime, max(since, entry.since)) }
+            let isOverdueAfterGap = waited(gapSince ?? 0) >= afterGap && latestDelivered > first
+            // With a limit of 0 the audit is ending, so no later confirm is needed.
+            let silenceCounts = latestConfirmed > first || afterSilence == 0
+            let isOverdueAfterSilence = waited(lastDeliveryTime) >= afterSilence && silenceCounts
+            guard isOverdueAfterGap || isOverdueAfterSilence else { return }
             counts.lost += 1
             awaited -= 1
-            putAway(isLost: true)
+            retireFirst(isLost: true)
             advance()
         }
     }
 
-    /// Expects none of the undelivered messages any more, also those whose confirm is on its way.
+    /// Stops expecting the undelivered messages, including those that are not confirmed yet.
     mutating func excuse() {
         excused = next
-        for place in 0..<entries.count where entries[offset: place].word == .confirmed {
-            if !entries[offset: place].hasCome { awaited -= 1 }
-            entries[offset: place].word = .unknown
+        for index in 0..<entries.count where entries[offset: index].outcome == .confirmed {
+            if !entries[offset: index].isDelivered { awaited -= 1 }
+            entries[offset: index].outcome = .unknown
         }
         advance()
     }

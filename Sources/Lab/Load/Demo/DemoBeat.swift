@@ -6,8 +6,9 @@ final class DemoBeat: Sendable {
     static let calm: Duration = .milliseconds(200)
     /// Short enough that every 10 ms bucket of the timeline has confirms.
     private static let quick: Duration = .milliseconds(10)
-    /// The quick beat outlasts the dialog that confirms a fault.
-    private static let afterglow: Duration = .seconds(20)
+    /// How long the quick beat continues after the timeline is hidden, so that it outlasts the dialog that confirms a
+    /// fault.
+    private static let quickLinger: Duration = .seconds(20)
 
     private let state = Mutex((isWatched: false, quickUntil: ContinuousClock.now))
     private let throttle = Mutex(DemoThrottle())
@@ -28,6 +29,6 @@ final class DemoBeat: Sendable {
     }
 
     func set(isWatched: Bool) {
-        state.withLock { $0 = (isWatched, $0.isWatched ? .now + Self.afterglow : $0.quickUntil) }
+        state.withLock { $0 = (isWatched, $0.isWatched ? .now + Self.quickLinger : $0.quickUntil) }
     }
 }

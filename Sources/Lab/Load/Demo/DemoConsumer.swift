@@ -1,16 +1,17 @@
+internal import NIOCore
 internal import Synchronization
 internal import WarrenAMQP
 internal import WarrenAMQPClient
 
-/// One consumer of a flow: records its deliveries, rejects flawed orders, and acknowledges the others after one or
-/// two beats. In trouble it acknowledges slowly or never.
+/// One consumer of a flow: records its deliveries, rejects flawed orders, and acknowledges the others after one or two
+/// beats. If its flow has a ``DemoFlow/Trouble``, it acknowledges slowly or never.
 struct DemoConsumer: Sendable {
     let flow: DemoFlow
     let ledger: DeliveryAudits
     let repairs: DemoRepairs
     let topology: DemoTopology
     let beat: DemoBeat
-    private let seen = Seen()
+    private let queueState = QueueState()
 
     init(flow: DemoFlow, ledger: DeliveryAudits, repairs: DemoRepairs, topology: DemoTopology, beat: DemoBeat) {
         self.flow = flow
@@ -23,59 +24,77 @@ struct DemoConsumer: Sendable {
     /// The reply code with which a broker closes a connection at an operator's request (AMQP 0-9-1 §1.2).
     private static let connectionForced: UInt16 = 320
 
-    func run(_ channel: ClientChannel, _ ending: DemoLine.Ending) async throws {
-        let unacked = UnackedDeliveries(self)
-        channel.onLoop { unacked.attach(to: $0) }
+    /// Consumes on a channel until the channel ends, or until the consumer or the task is cancelled.
+    /// - Throws: The error that ended the channel.
+    func run(_ channel: ClientChannel, on eventLoop: any EventLoop, _ ending: DemoLine.Ending) async throws {
+        let unacked = NIOLoopBoundBox.makeBoxSendingValue(UnackedDeliveries(self, on: eventLoop), eventLoop: eventLoop)
+        channel.onLoop { unacked.value.attach(to: $0) }
         let prefetch = if case .stuck(let held)? = repairs.trouble(of: flow) { held } else { flow.prefetch }
         if prefetch > 0 { try await channel.call(BasicQos(prefetchCount: prefetch)) }
-        if seen.isGone.load(ordering: .relaxed) {
+        if queueState.isDeleted.load(ordering: .relaxed) {
             _ = ledger.write(flow.queue) { $0.queueEmptied() }
             try await topology.declare(flow, on: channel)
-            seen.isGone.store(false, ordering: .relaxed)
+            queueState.isDeleted.store(false, ordering: .relaxed)
         }
         do {
             try await channel.call(BasicConsume(queue: flow.queue, consumerTag: flow.consumerTag))
         } catch ClientError.refused(404, let text) where !text.contains("home node") {
-            // A 404 without a home node in its text: the queue is not unreachable, the user deleted it. The next
-            // channel declares it again.
-            seen.isGone.store(true, ordering: .relaxed)
+            // A 404 that names a home node means that the queue is unreachable. Any other 404 means that the user
+            // deleted the queue, so the next channel declares it again.
+            queueState.isDeleted.store(true, ordering: .relaxed)
             throw ClientError.refused(code: 404, text: text)
         }
         _ = ledger.write(flow.queue) { $0.attached(at: DeliveryAudits.now) }
         defer { _ = ledger.write(flow.queue) { $0.detached(at: DeliveryAudits.now) } }
-        channel.onLoop { unacked.tick($0) }
+        channel.onLoop { unacked.value.tick($0) }
         do {
             try await ending.wait()
         } catch {
-            // Only the user frees the stuck consumer. A crash of its node does not, so the tour's steps fit in any order.
+            // Only the user frees the stuck consumer. A crash of its node does not, so the steps of the tour work in
+            // any order.
             if case .stuck? = flow.trouble, case ClientError.refused(Self.connectionForced, _) = error {
                 repairs.repair(flow)
             }
-            await unacked.drop(channel)
+            await close(channel, unacked)
             throw error
         }
-        await unacked.drop(channel)
+        await close(channel, unacked)
     }
 
-    /// State that one channel leaves to the next.
-    private final class Seen: Sendable {
-        let isGone = Atomic(false)
+    /// Closes the channel of a consumer that ended, so that the broker requeues the unacknowledged deliveries.
+    private func close(_ channel: ClientChannel, _ unacked: NIOLoopBoundBox<UnackedDeliveries>) async {
+        // After a cancellation the whole connection is closed, so there is no need to wait for the broker.
+        guard !Task.isCancelled else { return channel.onLoop { _ in unacked.value.stopAcknowledging() } }
+        await withCheckedContinuation { continuation in
+            channel.onLoop { channel in
+                unacked.value.stopAcknowledging()
+                channel.onDelivery = nil
+                channel.ask(ChannelClose(replyCode: 200)) { _ in continuation.resume() }
+            }
+        }
     }
 
-    /// The unacknowledged deliveries of a consumer. Used only on its connection's event loop.
-    private final class UnackedDeliveries: @unchecked Sendable {
+    /// What one channel has learned about the queue, kept for the next channel.
+    private final class QueueState: Sendable {
+        let isDeleted = Atomic(false)
+    }
+
+    /// The unacknowledged deliveries of a consumer. They are confined to its connection's event loop.
+    private final class UnackedDeliveries {
+        private let eventLoop: any EventLoop
         private let flow: DemoFlow
         private let ledger: DeliveryAudits
         private let repairs: DemoRepairs
         private let beat: DemoBeat
         private let mark: UInt32
         private var held: [UInt64] = []
-        /// How many of them were held at the last tick already: these are acknowledged next.
-        private var ripe = 0
+        /// The number of deliveries that were already held at the last tick. They are acknowledged next.
+        private var dueCount = 0
         private var pace: DemoPace?
         private var isOver = false
 
-        init(_ owner: DemoConsumer) {
+        init(_ owner: DemoConsumer, on eventLoop: any EventLoop) {
+            self.eventLoop = eventLoop
             flow = owner.flow
             ledger = owner.ledger
             mark = ledger.mark(of: flow.queue)
@@ -99,42 +118,33 @@ struct DemoConsumer: Sendable {
         /// Records a delivery, and returns why it cannot be processed.
         private func receive(_ delivery: ClientChannel.Delivery) -> DemoFlaw? {
             guard let message = DemoMessage(delivery.body), message.mark == mark else { return nil }
-            // A dead letter that the user has sent back is no duplicate.
+            // A dead letter that the user has sent back is not a duplicate.
             let isSentBack = delivery.message.wasDeadLettered
             _ = ledger.write(flow.queue) {
                 $0.received(
                     message.number, from: message.publisher, isRedelivered: delivery.isRedelivered || isSentBack,
                     at: DeliveryAudits.now)
             }
-            return isSentBack || flow.deadLetterExchange == nil ? nil : DemoFlaw(order: message.number)
+            guard !isSentBack, flow.deadLetterExchange != nil else { return nil }
+            return DemoFlaw(order: message.number)
         }
 
-        /// Closes the channel of a consumer that ended, so that the broker requeues the unacknowledged deliveries.
-        func drop(_ channel: ClientChannel) async {
-            // The demo ends: its connection is closed as well.
-            guard !Task.isCancelled else { return channel.onLoop { _ in self.isOver = true } }
-            await withCheckedContinuation { continuation in
-                channel.onLoop { channel in
-                    self.isOver = true
-                    channel.onDelivery = nil
-                    channel.ask(ChannelClose(replyCode: 200)) { _ in continuation.resume() }
-                }
-            }
-        }
+        func stopAcknowledging() { isOver = true }
 
         func tick(_ channel: ClientChannel) {
             guard !isOver else { return }
             switch repairs.trouble(of: flow) {
-            case .slow?: ripe = min(pace?.due(at: DeliveryAudits.now, slowdown: beat.slowdown) ?? 0, held.count)
-            case .stuck?: ripe = 0
+            case .slow?: dueCount = min(pace?.due(at: DeliveryAudits.now, slowdown: beat.slowdown) ?? 0, held.count)
+            case .stuck?: dueCount = 0
             case nil: break
             }
-            if ripe > 0 {
-                channel.acknowledge(held[ripe - 1], multiple: true)
-                held.removeFirst(ripe)
+            if dueCount > 0 {
+                channel.acknowledge(held[dueCount - 1], multiple: true)
+                held.removeFirst(dueCount)
             }
-            ripe = held.count
-            channel.onBeat(of: DemoBeat.calm) { [self] in tick($0) }
+            dueCount = held.count
+            let unacked = NIOLoopBound(self, eventLoop: eventLoop)
+            channel.onBeat(of: DemoBeat.calm) { unacked.value.tick($0) }
         }
     }
 }

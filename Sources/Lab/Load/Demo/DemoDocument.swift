@@ -1,16 +1,16 @@
 internal import WarrenAMQP
 
-/// What the messages of a flow say, as JSON.
+/// The JSON content of a flow's messages.
 enum DemoDocument: Sendable {
     case order(currency: String)
     case invoice, mail, payment, booking, login
 
-    /// A publisher takes turns with this many bodies, so that publishing only writes an id.
+    /// A publisher cycles through this many bodies, so that publishing only writes an id.
     private static let variantCount = 31
     private static let customers = ["Ada", "Bruno", "Chen", "Dara", "Emeka", "Freya", "Goran"]
     private static let goods = [("teapot", 2450), ("mug", 890), ("green tea", 620), ("kettle", 3900), ("honey", 540)]
 
-    /// The bodies that a publisher takes turns with. Each begins with room for a ``DemoMessage``.
+    /// The bodies that a publisher cycles through. Each begins with room for a ``DemoMessage``.
     func bodies(with flaw: DemoFlaw? = nil) -> [[UInt8]] {
         (0..<Self.variantCount).map { Array((DemoMessage.blank + "," + members($0, flaw) + "}").utf8) }
     }
@@ -38,19 +38,19 @@ enum DemoDocument: Sendable {
     }
 }
 
-/// Why the warehouse does not take an order. The cause has passed when the user sends the dead letter back.
+/// Why the warehouse cannot process an order. It succeeds when the user sends the dead letter back.
 enum DemoFlaw: String, CaseIterable, Sendable {
     /// The consumer rejects the order.
     case unpaid = "card declined"
     /// The consumer requeues the order until the queue's delivery limit is reached.
     case outOfStock = "out of stock"
 
-    /// The queue's `x-delivery-limit`. A sound order that meets a few crashes stays below it.
+    /// The queue's `x-delivery-limit`. A valid order that is redelivered after a few crashes stays below it.
     static let deliveryLimit: Int32 = 5
     /// Only a publisher's first orders have flaws, so the dead letters do not pile up.
     static let lastFlawed: UInt64 = 600
 
-    /// The flaw of a publisher's order with this number; nil for a sound order.
+    /// The flaw of a publisher's order with this number; nil for a valid order.
     init?(order number: UInt64) {
         guard number <= Self.lastFlawed, number.isMultiple(of: 13) else { return nil }
         self = number.isMultiple(of: 4) ? .outOfStock : .unpaid

@@ -5,7 +5,6 @@ struct DemoFlow: Sendable {
     /// How its publishers learn that the broker has stored a message.
     enum Safety: Sendable { case confirms, transactions }
 
-    /// What kind of queue it is.
     enum Kind: Sendable { case classic, quorum }
 
     /// What is wrong with its consumer until the user repairs it.
@@ -20,7 +19,8 @@ struct DemoFlow: Sendable {
     var kind = Kind.classic
     /// Index of the node on which the queue is declared: its home node or first leader.
     let home: Int
-    /// Most ready messages (`x-max-length`). Every queue has a limit, so that the demo can run for days.
+    /// The maximum number of ready messages (`x-max-length`). Every queue has a limit, so that the demo can run for
+    /// days.
     let maxLength: Int32
     /// Whether the full queue drops its oldest message. Otherwise it refuses new ones.
     var dropsOldest = false
@@ -35,14 +35,15 @@ struct DemoFlow: Sendable {
     var publishers: [DemoService] = []
     var consumers: [DemoService] = []
     var consumerTag = ""
-    /// Most unacknowledged deliveries of each consumer; 0 for no limit. With fewer, a busy machine could not keep up.
+    /// The prefetch of each consumer, or 0 for no limit. With less than the default, a busy machine could not keep up.
     var prefetch: UInt16 = 300
     var trouble: Trouble?
-    /// A trouble that comes and goes by itself: for a minute in every ten, the first time in this minute of the demo.
+    /// A trouble that comes and goes by itself. It lasts one minute in every ten, and first appears in the given minute
+    /// of the demo.
     var episode: (minute: Int, trouble: Trouble)?
     var rhythm = DemoRhythm.steady
 
-    /// Whether every confirmed message must be delivered: not if the queue has no consumer, or one in trouble.
+    /// Whether every confirmed message must be delivered. This requires a consumer that never has a trouble.
     var isAudited: Bool { !consumers.isEmpty && trouble == nil && episode == nil }
 
     /// The flows of the shop. The two queues whose consumers are in trouble are full within a minute. The other limits
@@ -115,15 +116,21 @@ struct DemoService: Sendable {
 enum DemoRhythm: Sendable {
     case steady
     case wave(period: Double)
-    /// Eight times the rate for the last five seconds of each period.
+    /// A much higher rate for the last seconds of each period.
     case bursts(period: Double)
 
-    /// The factor for the rate, so many seconds after the publisher began.
+    /// How far a wave moves the rate up and down, as a share of the average.
+    private static let waveAmplitude = 0.35
+    private static let burstSeconds = 5.0
+    private static let burstFactor = 8.0
+
+    /// The factor for the rate, `seconds` after the publisher began.
     func factor(at seconds: Double) -> Double {
         switch self {
         case .steady: 1
-        case .wave(let period): 1 + 0.35 * sin(2 * .pi * seconds / period)
-        case .bursts(let period): seconds.truncatingRemainder(dividingBy: period) >= period - 5 ? 8 : 1
+        case .wave(let period): 1 + Self.waveAmplitude * sin(2 * .pi * seconds / period)
+        case .bursts(let period):
+            seconds.truncatingRemainder(dividingBy: period) >= period - Self.burstSeconds ? Self.burstFactor : 1
         }
     }
 }

@@ -10,33 +10,38 @@ struct DemoLine: Sendable {
     let service: DemoService
     let group: any EventLoopGroup
 
-    /// Pauses between attempts: short at first, since most outages are.
+    /// The pauses between attempts. They start short, because most outages are short.
     private static let pauses: [Duration] = [20, 20, 40, 80, 160, 250].map { .milliseconds($0) }
-    /// Heartbeat interval: an unresponsive broker is given up after two of them. With shorter ones a busy machine looks
-    /// like a broken one.
+    /// A broker that misses two heartbeats is considered dead. With a shorter interval, a busy machine would look like
+    /// a broken one.
     private static let heartbeatSeconds: UInt16 = 3
+
+    /// Uses a channel until it ends. The event loop is the channel's own.
+    typealias Work = @Sendable (ClientChannel, any EventLoop, Ending) async throws -> Void
+    /// Like ``Work``, but returns true if no further channel is needed.
+    private typealias ChannelUse = @Sendable (ClientChannel, any EventLoop, Ending) async throws -> Bool
 
     /// How the use of a connection ended.
     private enum Outcome { case done, useful, useless }
 
-    /// Opens channels and uses them until the task is cancelled. `use` gets each channel with an `Ending` to wait for;
-    /// when it returns or throws, it gets a new channel.
-    func keep(_ use: @Sendable (ClientChannel, Ending) async throws -> Void) async {
-        await run { channel, ending in
-            try await use(channel, ending)
+    /// Opens channels and uses them until the task is cancelled. `use` receives each channel, its event loop, and an
+    /// `Ending` to wait for. When it returns or throws, it is called again with a new channel.
+    func keep(_ use: Work) async {
+        await run { channel, eventLoop, ending in
+            try await use(channel, eventLoop, ending)
             return false
         }
     }
 
     /// Opens channels until `use` has succeeded on one of them, or the task is cancelled.
     func once(_ use: @Sendable (ClientChannel) async throws -> Void) async {
-        await run { channel, _ in
+        await run { channel, _, _ in
             try await use(channel)
             return true
         }
     }
 
-    private func run(_ use: @Sendable (ClientChannel, Ending) async throws -> Bool) async {
+    private func run(_ use: ChannelUse) async {
         var attempt = 0
         while !Task.isCancelled {
             let uri = uris[(service.node + attempt) % uris.count]
@@ -56,16 +61,16 @@ struct DemoLine: Sendable {
         }
     }
 
-    /// Uses channels of a connection until that has ended.
+    /// Uses channels of a connection until the connection ends.
     private func runChannels(
-        of connection: ClientConnection, _ use: @Sendable (ClientChannel, Ending) async throws -> Bool
+        of connection: ClientConnection, _ use: ChannelUse
     ) async -> Outcome {
         var outcome = Outcome.useless
         var attempt = 0
         while !Task.isCancelled, let channel = try? await connection.openChannel() {
             let begin = ContinuousClock.now
             do {
-                if try await use(channel, Ending(of: channel)) { return .done }
+                if try await use(channel, connection.eventLoop, Ending(of: channel)) { return .done }
             } catch {
                 // Perhaps only this channel has ended, because its queue or the queue's node is gone: open another one.
                 // If the connection has ended, that fails and ends the loop.
@@ -91,21 +96,21 @@ struct DemoLine: Sendable {
     /// Waits for a channel to end, or for its consumer to be cancelled.
     struct Ending: Sendable {
         private let ends: AsyncStream<ClientError?>
-        private let said: AsyncStream<ClientError?>.Continuation
+        private let continuation: AsyncStream<ClientError?>.Continuation
 
-        /// For a channel that has ended before, `onEnd` is not called: the next method on the channel fails instead.
+        /// If the channel has already ended, `onEnd` is not called. The next method on the channel fails instead.
         fileprivate init(of channel: ClientChannel) {
-            let (ends, said) = AsyncStream.makeStream(of: ClientError?.self)
+            let (ends, continuation) = AsyncStream.makeStream(of: ClientError?.self)
             self.ends = ends
-            self.said = said
+            self.continuation = continuation
             channel.onLoop { channel in
                 channel.onEnd = {
-                    said.yield($0)
-                    said.finish()
+                    continuation.yield($0)
+                    continuation.finish()
                 }
                 channel.onCancel = { _ in
-                    said.yield(nil)
-                    said.finish()
+                    continuation.yield(nil)
+                    continuation.finish()
                 }
             }
         }

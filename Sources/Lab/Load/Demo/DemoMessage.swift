@@ -9,20 +9,20 @@ struct DemoMessage: Hashable {
 
     /// The beginning of a body before its id is written.
     static let blank = #"{"id":"00000000-00-000000000000""#
-    private static let places = (mark: 7..<15, publisher: 16..<18, number: 19..<31)
+    private static let digitRanges = (mark: 7..<15, publisher: 16..<18, number: 19..<31)
     /// The bytes before the digits and between them.
-    private static let frame = blank.utf8.dropLast().enumerated().filter { $0.element != UInt8(ascii: "0") }
+    private static let fixedBytes = blank.utf8.dropLast().enumerated().filter { $0.element != UInt8(ascii: "0") }
 
     /// Writes the id into a body that begins with ``blank``.
     func write(to body: inout [UInt8]) {
-        Self.write(UInt64(mark), to: &body, Self.places.mark, base: 16)
-        Self.write(UInt64(publisher), to: &body, Self.places.publisher, base: 10)
-        Self.write(number, to: &body, Self.places.number, base: 10)
+        Self.write(UInt64(mark), to: &body, Self.digitRanges.mark, base: 16)
+        Self.write(UInt64(publisher), to: &body, Self.digitRanges.publisher, base: 10)
+        Self.write(number, to: &body, Self.digitRanges.number, base: 10)
     }
 
-    private static func write(_ value: UInt64, to body: inout [UInt8], _ places: Range<Int>, base: UInt64) {
+    private static func write(_ value: UInt64, to body: inout [UInt8], _ digitRanges: Range<Int>, base: UInt64) {
         var rest = value
-        for place in places.reversed() {
+        for place in digitRanges.reversed() {
             let digit = UInt8(rest % base)
             body[place] = digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10
             rest /= base
@@ -33,18 +33,18 @@ struct DemoMessage: Hashable {
 extension DemoMessage {
     /// Reads the id from a body; nil if the message is not from the demo.
     init?(_ body: UnsafeRawBufferPointer) {
-        guard body.count >= Self.places.number.upperBound,
-            let mark = Self.read(body, Self.places.mark, base: 16),
-            let publisher = Self.read(body, Self.places.publisher, base: 10),
-            let number = Self.read(body, Self.places.number, base: 10),
-            Self.frame.allSatisfy({ body[$0.offset] == $0.element })
+        guard body.count >= Self.digitRanges.number.upperBound,
+            let mark = Self.read(body, Self.digitRanges.mark, base: 16),
+            let publisher = Self.read(body, Self.digitRanges.publisher, base: 10),
+            let number = Self.read(body, Self.digitRanges.number, base: 10),
+            Self.fixedBytes.allSatisfy({ body[$0.offset] == $0.element })
         else { return nil }
         self.init(mark: UInt32(truncatingIfNeeded: mark), publisher: Int(publisher), number: number)
     }
 
-    private static func read(_ body: UnsafeRawBufferPointer, _ places: Range<Int>, base: UInt64) -> UInt64? {
+    private static func read(_ body: UnsafeRawBufferPointer, _ digitRanges: Range<Int>, base: UInt64) -> UInt64? {
         var value: UInt64 = 0
-        for place in places {
+        for place in digitRanges {
             let digit: UInt8
             switch body[place] {
             case UInt8(ascii: "0")...UInt8(ascii: "9"): digit = body[place] - UInt8(ascii: "0")

@@ -1,3 +1,4 @@
+internal import NIOCore
 internal import WarrenAMQP
 internal import WarrenAMQPClient
 
@@ -15,27 +16,39 @@ struct DemoPublisher: Sendable {
     /// Maximum number of unconfirmed publishes.
     private static let window: UInt64 = 500
 
-    func run(_ channel: ClientChannel, _ ending: DemoLine.Ending) async throws {
-        let session = Session(self)
+    /// Publishes on a channel until the channel ends or the task is cancelled.
+    /// - Throws: The error that ended the channel.
+    func run(_ channel: ClientChannel, on eventLoop: any EventLoop, _ ending: DemoLine.Ending) async throws {
+        let session = NIOLoopBoundBox.makeBoxSendingValue(Session(self, on: eventLoop), eventLoop: eventLoop)
         defer { _ = ledger.write(flow.queue) { $0.disconnected(publisher) } }
-        channel.onLoop { session.attach(to: $0) }
+        channel.onLoop { session.value.attach(to: $0) }
         switch flow.safety {
         case .confirms: try await channel.call(ConfirmSelect())
         case .transactions: try await channel.call(TxSelect())
         }
-        channel.onLoop { session.tick($0) }
+        channel.onLoop { session.value.tick($0) }
         // End the session in every case, so that it records nothing after this function has returned.
         do {
             try await ending.wait()
         } catch {
-            await session.end(channel)
+            await end(session, on: channel)
             throw error
         }
-        await session.end(channel)
+        await end(session, on: channel)
     }
 
-    /// The publishes of one channel. Used only on the channel's event loop.
-    private final class Session: @unchecked Sendable {
+    private func end(_ session: NIOLoopBoundBox<Session>, on channel: ClientChannel) async {
+        await withCheckedContinuation { continuation in
+            channel.onLoop { channel in
+                session.value.detach(from: channel)
+                continuation.resume()
+            }
+        }
+    }
+
+    /// The publishes of one channel. A session is confined to the channel's event loop.
+    private final class Session {
+        private let eventLoop: any EventLoop
         private let flow: DemoFlow
         private let publisher: Int
         private let ledger: DeliveryAudits
@@ -56,7 +69,8 @@ struct DemoPublisher: Sendable {
         private var isCommitting = false
         private var isOver = false
 
-        init(_ owner: DemoPublisher) {
+        init(_ owner: DemoPublisher, on eventLoop: any EventLoop) {
+            self.eventLoop = eventLoop
             flow = owner.flow
             publisher = owner.publisher
             ledger = owner.ledger
@@ -75,33 +89,29 @@ struct DemoPublisher: Sendable {
             channel.onConfirm = { tag, isMultiple, isAck in
                 self.confirmed(tag, isMultiple: isMultiple, isAck: isAck)
             }
-            channel.onReturn = { self.cameBack($0.body) }
+            channel.onReturn = { self.handleReturn($0.body) }
         }
 
-        func end(_ channel: ClientChannel) async {
-            await withCheckedContinuation { continuation in
-                channel.onLoop { channel in
-                    self.isOver = true
-                    channel.onConfirm = nil
-                    channel.onReturn = nil
-                    continuation.resume()
-                }
-            }
+        func detach(from channel: ClientChannel) {
+            isOver = true
+            channel.onConfirm = nil
+            channel.onReturn = nil
         }
 
         func tick(_ channel: ClientChannel) {
             guard !isOver else { return }
             let due = pace.due(at: DeliveryAudits.now, slowdown: beat.slowdown)
             if !isCommitting { publish(due, channel) }
-            channel.onBeat(of: interval) { [self] in tick($0) }
+            let session = NIOLoopBound(self, eventLoop: eventLoop)
+            channel.onBeat(of: interval) { session.value.tick($0) }
         }
 
-        /// A commit waits for the disk: more frequent commits would not be faster.
+        /// The time between two ticks. Transactions never use the quick beat, because each commit waits for the disk.
         private var interval: Duration { flow.safety == .transactions ? DemoBeat.calm * beat.slowdown : beat.interval }
 
         private func publish(_ due: Int, _ channel: ClientChannel) {
-            let room =
-                DemoPublisher.window - min(published - settled - UInt64(settledBeyond.count), DemoPublisher.window)
+            let unconfirmed = published - settled - UInt64(settledBeyond.count)
+            let room = DemoPublisher.window - min(unconfirmed, DemoPublisher.window)
             var last: UInt64?
             for _ in 0..<min(due, Int(room)) where channel.isWritable {
                 published += 1
@@ -161,7 +171,7 @@ struct DemoPublisher: Sendable {
 
         /// The message was returned as unroutable: count it as refused, because the confirm that follows does not mean
         /// that a queue has it.
-        private func cameBack(_ body: UnsafeRawBufferPointer) {
+        private func handleReturn(_ body: UnsafeRawBufferPointer) {
             guard let message = DemoMessage(body), message.mark == mark else { return }
             _ = ledger.write(flow.queue) {
                 $0.settled(message.number, by: publisher, isConfirmed: false, at: DeliveryAudits.now)
@@ -179,21 +189,24 @@ struct DemoPace {
     private var last: UInt64?
 
     /// A delayed publisher catches up on at most this much time, milliseconds.
-    private static let arrears = 3 * (DemoBeat.calm / .milliseconds(1))
+    private static let maxCatchUp = 3 * (DemoBeat.calm / .milliseconds(1))
+    /// The range of the random factor for the rate.
+    private static let jitter = 0.85...1.15
 
     init(perSecond: Double, _ rhythm: DemoRhythm = .steady) {
         self.perSecond = perSecond
         self.rhythm = rhythm
     }
 
-    /// `now` is in milliseconds. The time since the last call counts `slowdown` times less.
+    /// Returns how many messages are due at `now`, in milliseconds. The time since the last call is divided by
+    /// `slowdown`.
     mutating func due(at now: UInt64, slowdown: Int) -> Int {
         defer { last = now }
         guard let last else { return 0 }
         let elapsed = Double(now - min(now, last)) / Double(slowdown)
-        let step = min(elapsed, Self.arrears) / 1000
+        let step = min(elapsed, Self.maxCatchUp) / 1000
         seconds += step
-        owed += perSecond * rhythm.factor(at: seconds) * step * Double.random(in: 0.85...1.15)
+        owed += perSecond * rhythm.factor(at: seconds) * step * Double.random(in: Self.jitter)
         let count = owed.rounded(.down)
         owed -= count
         return Int(count)

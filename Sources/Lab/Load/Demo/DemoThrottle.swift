@@ -16,7 +16,8 @@ struct DemoThrottle {
 
     /// How often ``endPeriod()`` must be called. Even a slow console draws a frame in this time.
     static let period = Duration.seconds(2)
-    /// Publishers still send more than once a second, so the diagnosis does not report that they have stopped.
+    /// Even at this factor, publishers send more than once a second, so the diagnosis does not report that they have
+    /// stopped.
     private static let maxSlowdown = 4
     /// The traffic doubles only if the delays could double too.
     private static let maxLoadToRecover = 0.5

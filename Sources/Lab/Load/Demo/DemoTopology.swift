@@ -9,7 +9,7 @@ struct DemoTopology: Sendable {
     let group: any EventLoopGroup
 
     /// Declares everything, each queue on its home node. Tries again until it succeeds or the task is cancelled, but
-    /// not if an object exists with other settings. Returns the broker's words for each such object.
+    /// not if an object exists with other settings. Returns the broker's error text for each such object.
     @discardableResult
     func declareAll() async -> [String] {
         var conflicts: [String] = []
@@ -36,7 +36,7 @@ struct DemoTopology: Sendable {
         return conflict.withLock { $0 }
     }
 
-    /// Declares the exchanges and a flow's queue with its bindings; on a channel of any node.
+    /// Declares the exchanges and a flow's queue with its bindings. The channel may be on any node.
     func declare(_ flow: DemoFlow, on channel: ClientChannel) async throws {
         for (name, type) in DemoFlow.exchanges {
             try await channel.call(ExchangeDeclare(exchange: name, type: type, durable: true))

@@ -49,7 +49,8 @@ package struct DemoWorkload: Sendable {
             confirmed: counts.confirmed, lost: counts.lost, duplicated: counts.duplicated)
     }
 
-    /// The user has purged a queue: its messages do not count as lost, and its slow consumer keeps up from now on.
+    /// Reports that the user has purged a queue. Its messages do not count as lost, and its slow consumer keeps up from
+    /// now on.
     package func purged(_ queue: String) {
         _ = ledger.write(queue) { $0.queueEmptied() }
         if let flow = DemoFlow.all.first(where: { $0.queue == queue }), case .slow? = flow.trouble {
@@ -57,7 +58,8 @@ package struct DemoWorkload: Sendable {
         }
     }
 
-    /// The user converts a queue to a quorum queue. Its clients stop until that has ended.
+    /// Reports that the conversion of a queue to a quorum queue has started or ended. The queue's clients pause in
+    /// between.
     package func converting(_ queue: QueueID, isRunning: Bool) {
         guard queue.vhost == "/", let flow = DemoFlow.all.first(where: { $0.queue == queue.name }) else { return }
         repairs.repair(flow)
@@ -72,10 +74,10 @@ package struct DemoWorkload: Sendable {
     package func frameDrawn(in duration: Duration) { beat.record(.frame, duration) }
 
     /// Time between two checks for missing messages.
-    private static let lookInterval = Duration.milliseconds(250)
+    private static let checkInterval = Duration.milliseconds(250)
 
-    /// Declares the shop on a broker that may have older objects. Returns the broker's words for the first object that
-    /// exists with other settings; nil if the shop can run.
+    /// Declares the shop on a broker that may have older objects. Returns the broker's error text for the first object
+    /// that exists with other settings; nil if the shop can run.
     package func conflict() async -> String? {
         await DemoTopology(uris: uris, group: MultiThreadedEventLoopGroup.singleton).declareAll().first
     }
@@ -88,7 +90,7 @@ package struct DemoWorkload: Sendable {
         let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
         let topology = DemoTopology(uris: uris, group: group)
         await topology.declareAll()
-        let taking = Task { await consume(topology) }
+        let consuming = Task { await consume(topology) }
         let publishing = Task { await publish(group) }
         await withTaskCancellationHandler {
             if let end {
@@ -96,13 +98,13 @@ package struct DemoWorkload: Sendable {
                 publishing.cancel()
                 await publishing.value
                 await drain(for: draining)
-                taking.cancel()
+                consuming.cancel()
             }
             await publishing.value
-            await taking.value
+            await consuming.value
         } onCancel: {
             publishing.cancel()
-            taking.cancel()
+            consuming.cancel()
         }
         // All clients have ended, so a failure here has no effect.
         try? await group.shutdownGracefully()
@@ -124,8 +126,8 @@ package struct DemoWorkload: Sendable {
             }
             tasks.addTask {
                 while !Task.isCancelled {
-                    ledger.look()
-                    try? await Task.sleep(for: Self.lookInterval)
+                    ledger.countOverdue()
+                    try? await Task.sleep(for: Self.checkInterval)
                 }
             }
         }
@@ -152,7 +154,7 @@ package struct DemoWorkload: Sendable {
     {
         func wait(whileConverting: Bool) async {
             while !Task.isCancelled, repairs.isConverting(flow, for: delay) == whileConverting {
-                try? await Task.sleep(for: Self.lookInterval)
+                try? await Task.sleep(for: Self.checkInterval)
             }
         }
         while !Task.isCancelled {
@@ -171,7 +173,7 @@ package struct DemoWorkload: Sendable {
 
     /// Publishes to an exchange without bindings, without confirms.
     @Sendable
-    private func publishUnheard(_ channel: ClientChannel, _ ending: DemoLine.Ending) async throws {
+    private func publishUnheard(_ channel: ClientChannel, _: any EventLoop, _ ending: DemoLine.Ending) async throws {
         let template = PublishTemplate(
             exchange: DemoFlow.unheard.exchange, routingKey: "",
             properties: DemoDocument.properties(of: DemoFlow.unheard.service))

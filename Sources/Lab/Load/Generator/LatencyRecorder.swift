@@ -1,17 +1,17 @@
 internal import Histogram
 
-/// Latencies of one publisher or consumer. Used only on its event loop until that connection has ended.
-struct LatencyRecorder {
-    /// One minute in nanoseconds, the highest value: slower ones are recorded as one minute.
+/// The latencies of one publisher or consumer.
+struct LatencyRecorder: Sendable {
+    /// One minute in nanoseconds. Longer latencies are recorded as this value.
     private static let highest: UInt64 = 60_000_000_000
     private var histogram = Histogram<UInt64>(highestTrackableValue: highest, numberOfSignificantValueDigits: .three)
 
     mutating func record(nanoseconds: UInt64) {
-        // In range by construction.
+        // Recording cannot fail, because the value is clamped.
         _ = histogram.record(min(nanoseconds, Self.highest))
     }
 
-    /// The percentiles of all together; nil when nothing was recorded.
+    /// Returns the percentiles of all recorders combined, or nil if nothing was recorded.
     static func merged(_ recorders: [LatencyRecorder]) -> LoadReport.Latency? {
         var all = Histogram<UInt64>(highestTrackableValue: highest, numberOfSignificantValueDigits: .three)
         for recorder in recorders { all.add(recorder.histogram) }

@@ -1,55 +1,33 @@
 internal import Dispatch
+internal import NIOCore
 internal import Synchronization
 internal import WarrenAMQPClient
 
-/// One consuming connection. Everything but the totals happens on its loop.
-final class LoadConsumer: @unchecked Sendable {
-    /// The shortest wait until more may be acknowledged, nanoseconds.
-    private static let shortestWait: UInt64 = 500_000
-    /// A delayed consumer catches up on at most this much time, nanoseconds: its rate is a limit.
-    private static let arrears: UInt64 = 10_000_000
-
-    private let plan: LoadPlan
+/// One consuming connection of a load round. It can be used from any thread.
+final class LoadConsumer: Sendable {
     private let channel: ClientChannel
-    private var pace: Pace?
-    /// Deliveries that came on the channel, and those of them that were acknowledged. A channel numbers its deliveries
-    /// from 1 (AMQP 0-9-1 §3.1.8, delivery-tag), so that both are delivery tags as well.
-    private var received: UInt64 = 0
-    private var acknowledged: UInt64 = 0
-    private var isScheduled = false
-    private var now: UInt64 = 0
-    /// Deliveries counted but not yet added to the total.
-    private var uncounted: UInt64 = 0
-    /// Only to be read when the round is over.
-    private(set) var latency = LatencyRecorder()
+    private let totals: ConsumerTotals
+    private let session: NIOLoopBoundBox<ConsumerSession>
 
-    private let consumedTotal = Atomic<UInt64>(0)
-    private let lastEventTime = Atomic<UInt64>(0)
-    private let ending = Mutex<ClientError?>(nil)
-
-    init(plan: LoadPlan, channel: ClientChannel) {
-        self.plan = plan
+    /// Creates a consumer. `eventLoop` must be the event loop of the channel's connection.
+    init(plan: LoadPlan, channel: ClientChannel, on eventLoop: any EventLoop) {
         self.channel = channel
+        totals = ConsumerTotals()
+        session = .makeBoxSendingValue(
+            ConsumerSession(plan: plan, channel: channel, eventLoop: eventLoop, totals: totals), eventLoop: eventLoop)
     }
 
-    var consumed: UInt64 { consumedTotal.load(ordering: .relaxed) }
-    var lastEvent: UInt64 { lastEventTime.load(ordering: .relaxed) }
+    var consumed: UInt64 { totals.consumed.load(ordering: .relaxed) }
+    /// The time of the latest delivery, in nanoseconds of uptime.
+    var lastEvent: UInt64 { totals.lastEvent.load(ordering: .relaxed) }
     /// The error that ended the channel early.
-    var failure: ClientError? { ending.withLock { $0 } }
+    var failure: ClientError? { totals.failure.withLock { $0 } }
 
-    /// Takes the channel's deliveries from here on.
+    /// Starts handling the channel's deliveries.
     func attach() async {
         await withCheckedContinuation { continuation in
-            channel.onLoop { [self] channel in
-                // Weak: after a failed round the consumers are released while their connections are still closing.
-                channel.onDelivery = { [weak self] in self?.handle($0) }
-                channel.onBatchEnd = { [weak self] in self?.batchEnded() }
-                channel.onEnd = { [weak self] error in self?.ending.withLock { $0 = $0 ?? error } }
-                if plan.consumeRate > 0 {
-                    pace = Pace(
-                        rate: plan.consumeRate, from: DispatchTime.now().uptimeNanoseconds,
-                        arrearsNanoseconds: Self.arrears)
-                }
+            channel.onLoop { [session] _ in
+                session.value.attach()
                 continuation.resume()
             }
         }
@@ -57,18 +35,78 @@ final class LoadConsumer: @unchecked Sendable {
 
     /// Removes the rate limit.
     func liftRate() {
-        channel.onLoop { [self] _ in
-            pace = nil
-            acknowledge()
+        channel.onLoop { [session] _ in session.value.liftRate() }
+    }
+
+    /// Returns the times from publish to delivery. The event loop must still be running.
+    func latency() async -> LatencyRecorder {
+        await withCheckedContinuation { continuation in
+            channel.onLoop { [session] _ in continuation.resume(returning: session.value.latency) }
         }
+    }
+}
+
+/// The results that a consumer's event loop shares with other threads.
+private final class ConsumerTotals: Sendable {
+    let consumed = Atomic<UInt64>(0)
+    let lastEvent = Atomic<UInt64>(0)
+    let failure = Mutex<ClientError?>(nil)
+}
+
+/// The part of a consumer that is confined to its event loop.
+private final class ConsumerSession {
+    /// The shortest wait before the rate limit is checked again.
+    private static let minWaitNanoseconds: UInt64 = 500_000
+    /// A delayed consumer catches up on at most this much time, because its rate is an upper limit.
+    private static let maxCatchUpNanoseconds: UInt64 = 10_000_000
+
+    private let plan: LoadPlan
+    private let channel: ClientChannel
+    private let eventLoop: any EventLoop
+    private let totals: ConsumerTotals
+    private var limiter: RateLimiter?
+    /// The numbers of received and of acknowledged deliveries. Both are also delivery tags, because a channel numbers
+    /// its deliveries from 1 (AMQP 0-9-1 §3.1.8, delivery-tag).
+    private var received: UInt64 = 0
+    private var acknowledged: UInt64 = 0
+    private var isScheduled = false
+    /// The time of the current socket read in nanoseconds, or 0 between reads.
+    private var readTime: UInt64 = 0
+    /// Deliveries counted but not yet added to the total.
+    private var uncounted: UInt64 = 0
+    private(set) var latency = LatencyRecorder()
+
+    init(plan: LoadPlan, channel: ClientChannel, eventLoop: any EventLoop, totals: ConsumerTotals) {
+        self.plan = plan
+        self.channel = channel
+        self.eventLoop = eventLoop
+        self.totals = totals
+    }
+
+    func attach() {
+        // The references are weak, because a failed round releases its consumers while their connections are still
+        // closing.
+        channel.onDelivery = { [weak self] in self?.handle($0) }
+        channel.onBatchEnd = { [weak self] in self?.batchEnded() }
+        channel.onEnd = { [totals] error in totals.failure.withLock { $0 = $0 ?? error } }
+        if plan.consumeRate > 0 {
+            limiter = RateLimiter(
+                rate: plan.consumeRate, from: DispatchTime.now().uptimeNanoseconds,
+                maxCatchUpNanoseconds: Self.maxCatchUpNanoseconds)
+        }
+    }
+
+    func liftRate() {
+        limiter = nil
+        acknowledge()
     }
 
     private func handle(_ delivery: ClientChannel.Delivery) {
         // Read the clock once for all deliveries of one socket read.
-        if now == 0 { now = DispatchTime.now().uptimeNanoseconds }
-        if delivery.body.count >= 8 {
+        if readTime == 0 { readTime = DispatchTime.now().uptimeNanoseconds }
+        if delivery.body.count >= LoadPlan.timestampBytes {
             let sent = delivery.body.loadUnaligned(as: UInt64.self)
-            latency.record(nanoseconds: now > sent ? now - sent : 0)
+            latency.record(nanoseconds: readTime > sent ? readTime - sent : 0)
         }
         uncounted += 1
         guard plan.ackBatch > 0 else { return }
@@ -81,7 +119,7 @@ final class LoadConsumer: @unchecked Sendable {
         let batch = UInt64(plan.ackBatch)
         guard batch > 0 else { return }
         while received - acknowledged >= batch {
-            if pace != nil, !mayAcknowledge() { return }
+            if limiter != nil, !mayAcknowledge() { return }
             acknowledged += batch
             channel.acknowledge(acknowledged, multiple: true)
         }
@@ -91,14 +129,15 @@ final class LoadConsumer: @unchecked Sendable {
     /// attempt.
     private func mayAcknowledge() -> Bool {
         let time = DispatchTime.now().uptimeNanoseconds
-        guard let due = pace?.due(at: time) else { return true }
+        guard let due = limiter?.due(at: time) else { return true }
         if due > 0 {
-            pace?.advance(plan.ackBatch)
+            limiter?.advance(plan.ackBatch)
             return true
         }
         guard !isScheduled else { return false }
         isScheduled = true
-        channel.onLoop(afterNanoseconds: max(pace?.wait(at: time) ?? 0, Self.shortestWait)) { [weak self] _ in
+        let wait = max(limiter?.wait(at: time) ?? 0, Self.minWaitNanoseconds)
+        eventLoop.assumeIsolated().scheduleTask(in: .nanoseconds(Int64(clamping: wait))) { [weak self] in
             guard let self else { return }
             isScheduled = false
             acknowledge()
@@ -108,9 +147,9 @@ final class LoadConsumer: @unchecked Sendable {
 
     private func batchEnded() {
         guard uncounted > 0 else { return }
-        consumedTotal.add(uncounted, ordering: .relaxed)
-        lastEventTime.store(now, ordering: .relaxed)
+        totals.consumed.add(uncounted, ordering: .relaxed)
+        totals.lastEvent.store(readTime, ordering: .relaxed)
         uncounted = 0
-        now = 0
+        readTime = 0
     }
 }

@@ -1,9 +1,8 @@
-/// A load whose sums do not add up.
+/// Why a load round failed although no channel did.
 package enum LoadError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// Messages are missing or too many.
+    /// Fewer or more messages arrived than were published.
     case miscounted(String)
 
-    /// What was counted.
     package var description: String {
         switch self {
         case .miscounted(let what): "the message counts do not match: \(what)"

@@ -11,7 +11,7 @@ package struct LoadGenerator: Sendable {
     private let plan: LoadPlan
     private let serverProcess: Int32?
     private let progressInterval: Duration
-    /// The beginning of the names of its queues.
+    /// The name prefix of its queues.
     package var prefix = "warren.perf."
 
     /// A generator for one broker. With `serverProcess`, the broker's process id on this machine, it measures the
@@ -25,8 +25,9 @@ package struct LoadGenerator: Sendable {
         self.progressInterval = progressInterval
     }
 
-    /// Runs one round.
-    /// - Throws: The broker's refusal; cancelling the task ends the round and deletes its queues.
+    /// Runs one round and returns its results. Cancelling the task ends the round and deletes its queues.
+    /// - Throws: `ClientError` if the broker is unreachable or refuses a method, `LoadError` if the message counts do
+    ///   not match, or `CancellationError`.
     package func run(progress: @escaping @Sendable (LoadProgress) -> Void = { _ in }) async throws -> LoadReport {
         // One thread for publishers and one for consumers: on two cores, more would take CPU time from the broker.
         let publishing = MultiThreadedEventLoopGroup(numberOfThreads: 1)
@@ -59,7 +60,7 @@ package struct LoadGenerator: Sendable {
             result = .failure(error)
         }
         progress(LoadProgress(.deleting))
-        // Ignore an error of the deletion: the result of the round says more.
+        // Ignore a failed deletion, because the result of the round is more informative.
         try? await queues.delete(on: control)
         await control.close()
         return try result.get()
@@ -76,7 +77,7 @@ package struct LoadGenerator: Sendable {
             round.connections.append(connection)
             let channel = try await connection.openChannel()
             if plan.prefetch > 0 { try await channel.call(BasicQos(prefetchCount: plan.prefetch)) }
-            let consumer = LoadConsumer(plan: plan, channel: channel)
+            let consumer = LoadConsumer(plan: plan, channel: channel, on: connection.eventLoop)
             await consumer.attach()
             let own = queues.names(ofConsumer: number, of: plan.consumers)
             try await channel.call(all: own.map { BasicConsume(queue: $0, noAck: plan.ackBatch == 0) })
@@ -92,7 +93,9 @@ package struct LoadGenerator: Sendable {
             if plan.confirmWindow > 0 { try await channel.call(ConfirmSelect()) }
             if plan.transactionSize > 0 { try await channel.call(TxSelect()) }
             let first = queues.firstIndex(ofPublisher: number, of: plan.publishers)
-            round.publishers.append(LoadPublisher(plan: plan, templates: templates, first: first, channel: channel))
+            round.publishers.append(
+                LoadPublisher(
+                    plan: plan, templates: templates, first: first, channel: channel, on: connection.eventLoop))
         }
         return round
     }

@@ -4,11 +4,11 @@ package struct LoadPlan: Hashable, Sendable, Codable {
     package var publishers = 1
     /// Connections that consume; 0 publishes only.
     package var consumers = 1
-    /// Queues: publishers spread their messages over all of them in turn, and every queue has a consumer.
+    /// The number of queues. Publishers publish to each of them in turn, and every queue has a consumer.
     package var queues = 1
     /// The queues' `x-queue-type`, such as "quorum"; nil declares them without one.
     package var queueType: String?
-    /// Octets of a body.
+    /// The size of each message body.
     package var bodyBytes = 100
     /// Whether messages are persistent and the queue durable.
     package var isPersistent = false
@@ -16,7 +16,7 @@ package struct LoadPlan: Hashable, Sendable, Codable {
     package var confirmWindow = 0
     /// Whether a publisher fills its window, and waits until all of it is confirmed before it goes on.
     package var confirmsInBatches = false
-    /// Publishes of a transaction; 0 uses none.
+    /// The number of publishes in each transaction, or 0 for no transactions.
     package var transactionSize = 0
     /// Deliveries acknowledged at once; 0 is automatic acknowledgement.
     package var ackBatch = 0
@@ -24,14 +24,16 @@ package struct LoadPlan: Hashable, Sendable, Codable {
     package var prefetch: UInt16 = 0
     /// Messages a second of each publisher, at even intervals; 0 is as fast as the broker takes them.
     package var publishRate = 0.0
-    /// Messages a second that each consumer acknowledges at most while publishing lasts; 0 is as fast as they come.
+    /// The most messages per second that each consumer acknowledges while the publishers run, or 0 for no limit.
     package var consumeRate = 0.0
     /// Seconds of publishing.
     package var seconds = 5.0
 
-    /// Maximum number of queues.
+    /// A body of at least this size starts with the time at which it was published.
+    static let timestampBytes = MemoryLayout<UInt64>.size
+
     private static let maxQueues = 10_000
-    /// Rates that pacing supports, messages a second.
+    /// The range of rates that can be set, in messages per second.
     private static let rates = 0.01...10_000_000
 
     /// One publisher and one consumer, one queue, transient, without confirms, with automatic acks.

@@ -2,7 +2,7 @@
 package struct LoadProgress: Hashable, Sendable, CustomStringConvertible {
     /// The phase of a round.
     package enum Phase: String, Sendable {
-        /// Queues and connections are made.
+        /// Queues and connections are being created.
         case preparing
         /// Messages are published.
         case publishing
@@ -12,15 +12,14 @@ package struct LoadProgress: Hashable, Sendable, CustomStringConvertible {
         case deleting
     }
 
-    /// The current phase.
     package var phase: Phase
     /// Messages published so far.
     package var published: UInt64 = 0
     /// Messages consumed so far.
     package var consumed: UInt64 = 0
-    /// Messages a second that were published since the progress before this.
+    /// Messages published per second since the previous report.
     package var publishRate = 0.0
-    /// Messages a second that were consumed since the progress before this.
+    /// Messages consumed per second since the previous report.
     package var consumeRate = 0.0
 
     /// The beginning of a phase.
@@ -37,7 +36,7 @@ package struct LoadProgress: Hashable, Sendable, CustomStringConvertible {
         return next
     }
 
-    /// One line.
+    /// The phase and, while messages flow, the totals and rates.
     package var description: String {
         switch phase {
         case .preparing, .deleting: phase.rawValue

@@ -1,93 +1,142 @@
 internal import Dispatch
+internal import NIOCore
 internal import Synchronization
 internal import WarrenAMQP
 internal import WarrenAMQPClient
 
-/// One publishing connection. Everything but the totals happens on its loop.
-final class LoadPublisher: @unchecked Sendable {
-    /// Publishes written at once, before other work of the event loop gets its turn.
-    private static let burst = 256
-    /// Octets of bodies written at once; at least one body is written.
-    private static let burstBytes = 262_144
-    /// The shortest wait for a message that is not due yet, nanoseconds. Above 2000 messages a second, all messages
-    /// that are due after one wait are sent together.
-    private static let shortestWait: UInt64 = 500_000
-    /// A delayed publisher catches up on at most this much time, nanoseconds.
-    private static let arrears: UInt64 = 1_000_000_000
+/// One publishing connection of a load round. It can be used from any thread.
+final class LoadPublisher: Sendable {
+    private let channel: ClientChannel
+    private let totals: PublisherTotals
+    private let session: NIOLoopBoundBox<PublisherSession>
+
+    /// Creates a publisher that uses each of `templates` in turn, starting at the index `first`. `eventLoop` must be the
+    /// event loop of the channel's connection.
+    init(plan: LoadPlan, templates: [PublishTemplate], first: Int, channel: ClientChannel, on eventLoop: any EventLoop)
+    {
+        self.channel = channel
+        totals = PublisherTotals()
+        session = .makeBoxSendingValue(
+            PublisherSession(
+                plan: plan, templates: templates, first: first, channel: channel, eventLoop: eventLoop, totals: totals),
+            eventLoop: eventLoop)
+    }
+
+    var published: UInt64 { totals.published.load(ordering: .relaxed) }
+    var confirmed: UInt64 { totals.confirmed.load(ordering: .relaxed) }
+    var refused: UInt64 { totals.refused.load(ordering: .relaxed) }
+    /// The time of the latest publish, confirm or commit, in nanoseconds of uptime.
+    var lastEvent: UInt64 { totals.lastEvent.load(ordering: .relaxed) }
+    /// The error that ended the channel early.
+    var failure: ClientError? { totals.failure.withLock { $0 } }
+
+    func start() {
+        channel.onLoop { [session] _ in session.value.start() }
+    }
+
+    /// Stops publishing. An open transaction is still completed, possibly after this method has returned.
+    func stop() async {
+        await withCheckedContinuation { continuation in
+            channel.onLoop { [session] _ in
+                session.value.stop()
+                continuation.resume()
+            }
+        }
+    }
+
+    /// Returns the times from publish to confirm or commit. The event loop must still be running.
+    func latency() async -> LatencyRecorder {
+        await withCheckedContinuation { continuation in
+            channel.onLoop { [session] _ in continuation.resume(returning: session.value.latency) }
+        }
+    }
+}
+
+/// The results that a publisher's event loop shares with other threads.
+private final class PublisherTotals: Sendable {
+    let published = Atomic<UInt64>(0)
+    let confirmed = Atomic<UInt64>(0)
+    let refused = Atomic<UInt64>(0)
+    let lastEvent = Atomic<UInt64>(0)
+    let failure = Mutex<ClientError?>(nil)
+
+    /// Records an error, unless there is an earlier one.
+    func fail(_ error: ClientError) { failure.withLock { $0 = $0 ?? error } }
+}
+
+/// The part of a publisher that is confined to its event loop.
+private final class PublisherSession {
+    /// The most publishes that are written before other work on the event loop gets its turn.
+    private static let maxBurst = 256
+    /// The most body bytes in one burst. A burst has at least one message.
+    private static let maxBurstBytes = 262_144
+    /// The shortest wait for a message that is not due yet. Above 2000 messages a second, all messages that are due
+    /// after one wait are sent together.
+    private static let minWaitNanoseconds: UInt64 = 500_000
+    /// A delayed publisher catches up on at most this much time.
+    private static let maxCatchUpNanoseconds: UInt64 = 1_000_000_000
 
     private let plan: LoadPlan
     private let channel: ClientChannel
-    /// One for each queue.
+    private let eventLoop: any EventLoop
+    private let totals: PublisherTotals
+    /// One template for each queue.
     private let templates: [PublishTemplate]
-    /// The template of the next message.
-    private var place: Int
+    private var nextTemplate: Int
     private let body: UnsafeMutableRawBufferPointer
     private let burst: Int
-    private var pace: Pace?
+    private var limiter: RateLimiter?
     private var isStopped = false
     private var isScheduled = false
     private var confirmedUpTo: UInt64 = 0
     /// Tags above `confirmedUpTo` that were confirmed one by one.
     private var confirmedBeyond: Set<UInt64> = []
-    private var times: [UInt64] = []
-    /// Publishes of the transaction that is open, when it began, and whether its commit is under way.
+    /// When each unconfirmed message was published, in nanoseconds. This is a ring as long as the confirm window.
+    private var publishTimes: [UInt64]
+    /// The number of publishes in the open transaction.
     private var openPublishes = 0
     private var transactionBegin: UInt64 = 0
     private var isCommitting = false
-    /// Only to be read when the round is over.
     private(set) var latency = LatencyRecorder()
 
-    private let publishedTotal = Atomic<UInt64>(0)
-    private let confirmedTotal = Atomic<UInt64>(0)
-    private let refusedTotal = Atomic<UInt64>(0)
-    private let lastEventTime = Atomic<UInt64>(0)
-    private let ending = Mutex<ClientError?>(nil)
-
-    /// A publisher that goes through the queues of `templates` in turn, from the one at `first` on.
-    init(plan: LoadPlan, templates: [PublishTemplate], first: Int, channel: ClientChannel) {
+    init(
+        plan: LoadPlan, templates: [PublishTemplate], first: Int, channel: ClientChannel, eventLoop: any EventLoop,
+        totals: PublisherTotals
+    ) {
         self.plan = plan
         self.channel = channel
+        self.eventLoop = eventLoop
+        self.totals = totals
         self.templates = templates
-        place = first
-        burst = max(1, min(Self.burst, Self.burstBytes / max(plan.bodyBytes, 1)))
+        nextTemplate = first
+        burst = max(1, min(Self.maxBurst, Self.maxBurstBytes / max(plan.bodyBytes, 1)))
         body = .allocate(byteCount: max(plan.bodyBytes, 1), alignment: 8)
         body.initializeMemory(as: UInt8.self, repeating: UInt8(ascii: "x"))
-        times = Array(repeating: 0, count: max(plan.confirmWindow, 1))
+        publishTimes = Array(repeating: 0, count: max(plan.confirmWindow, 1))
     }
 
     deinit { body.deallocate() }
 
-    var published: UInt64 { publishedTotal.load(ordering: .relaxed) }
-    var confirmed: UInt64 { confirmedTotal.load(ordering: .relaxed) }
-    var refused: UInt64 { refusedTotal.load(ordering: .relaxed) }
-    var lastEvent: UInt64 { lastEventTime.load(ordering: .relaxed) }
-    /// The error that ended the channel early.
-    var failure: ClientError? { ending.withLock { $0 } }
+    private var published: UInt64 { totals.published.load(ordering: .relaxed) }
+    private var failure: ClientError? { totals.failure.withLock { $0 } }
 
     func start() {
-        channel.onLoop { [self] channel in
-            // Weak: after a failed round the publishers are released while their connections are still closing.
-            channel.onConfirm = { [weak self] tag, multiple, isAck in self?.settle(tag, multiple, isAck) }
-            channel.onWritable = { [weak self] in self?.publishSome() }
-            channel.onEnd = { [weak self] error in self?.ending.withLock { $0 = $0 ?? error } }
-            if plan.publishRate > 0 {
-                pace = Pace(
-                    rate: plan.publishRate, from: DispatchTime.now().uptimeNanoseconds,
-                    arrearsNanoseconds: Self.arrears)
-            }
-            publishSome()
+        // The references are weak, because a failed round releases its publishers while their connections are still
+        // closing.
+        channel.onConfirm = { [weak self] tag, multiple, isAck in self?.settle(tag, multiple, isAck) }
+        channel.onWritable = { [weak self] in self?.publishSome() }
+        channel.onEnd = { [totals] in totals.fail($0) }
+        if plan.publishRate > 0 {
+            limiter = RateLimiter(
+                rate: plan.publishRate, from: DispatchTime.now().uptimeNanoseconds,
+                maxCatchUpNanoseconds: Self.maxCatchUpNanoseconds)
         }
+        publishSome()
     }
 
-    /// Stops publishing and returns; only the rest of an open transaction is still published.
-    func stop() async {
-        await withCheckedContinuation { continuation in
-            channel.onLoop { [self] _ in
-                isStopped = true
-                publishSome()
-                continuation.resume()
-            }
-        }
+    func stop() {
+        isStopped = true
+        publishSome()
     }
 
     /// How many more publishes may be unconfirmed. A batch begins only when the one before is confirmed.
@@ -97,7 +146,7 @@ final class LoadPublisher: @unchecked Sendable {
         return Int(start + window - published)
     }
 
-    /// How many may be published now.
+    /// The number of messages that may be published now.
     private func allowance(at now: UInt64) -> Int {
         guard failure == nil, channel.isWritable, !isCommitting else { return 0 }
         // After the stop, an open transaction is still finished, without a rate limit.
@@ -105,7 +154,7 @@ final class LoadPublisher: @unchecked Sendable {
         var allowed = burst
         if plan.confirmWindow > 0 { allowed = min(allowed, roomInWindow) }
         if plan.transactionSize > 0 { allowed = min(allowed, plan.transactionSize - openPublishes) }
-        if allowed > 0, let due = pace?.due(at: now) { allowed = min(allowed, due) }
+        if allowed > 0, let due = limiter?.due(at: now) { allowed = min(allowed, due) }
         return allowed
     }
 
@@ -113,45 +162,46 @@ final class LoadPublisher: @unchecked Sendable {
         let now = DispatchTime.now().uptimeNanoseconds
         let count = allowance(at: now)
         if count > 0 { publish(count, at: now) }
-        goOn(at: now)
+        scheduleNextTurn(at: now)
     }
 
     private func publish(_ count: Int, at now: UInt64) {
-        if plan.bodyBytes >= 8 { body.storeBytes(of: now, as: UInt64.self) }
+        if plan.bodyBytes >= LoadPlan.timestampBytes { body.storeBytes(of: now, as: UInt64.self) }
         let payload = UnsafeRawBufferPointer(rebasing: body[..<plan.bodyBytes])
         var number = published
         for _ in 0..<count {
-            if plan.confirmWindow > 0 { times[Int(number % UInt64(plan.confirmWindow))] = now }
-            channel.publish(templates[place], body: payload)
-            place = place + 1 == templates.count ? 0 : place + 1
+            if plan.confirmWindow > 0 { publishTimes[Int(number % UInt64(plan.confirmWindow))] = now }
+            channel.publish(templates[nextTemplate], body: payload)
+            nextTemplate = nextTemplate + 1 == templates.count ? 0 : nextTemplate + 1
             number += 1
         }
-        pace?.advance(count)
-        publishedTotal.store(number, ordering: .relaxed)
-        lastEventTime.store(now, ordering: .relaxed)
+        limiter?.advance(count)
+        totals.published.store(number, ordering: .relaxed)
+        totals.lastEvent.store(now, ordering: .relaxed)
         guard plan.transactionSize > 0 else { return }
         if openPublishes == 0 { transactionBegin = now }
         openPublishes += count
         if openPublishes == plan.transactionSize { commit() }
     }
 
-    /// Schedules the next turn. If the confirm window or the socket is full, or a commit is in flight, the next
-    /// confirm, write or commit answer continues instead.
-    private func goOn(at now: UInt64) {
+    /// Schedules the next turn. If the confirm window or the socket is full, or a commit is in flight, nothing is
+    /// scheduled: publishing resumes with the next confirm, write or commit reply.
+    private func scheduleNextTurn(at now: UInt64) {
         guard !isScheduled, failure == nil, channel.isWritable, !isCommitting else { return }
         if isStopped, openPublishes == 0 { return }
         if plan.confirmWindow > 0, roomInWindow == 0 { return }
         isScheduled = true
-        let wait = isStopped ? 0 : pace?.wait(at: now) ?? 0
-        let turn: @Sendable (ClientChannel) -> Void = { [weak self] _ in
+        let wait = isStopped ? 0 : limiter?.wait(at: now) ?? 0
+        let turn: () -> Void = { [weak self] in
             guard let self else { return }
             isScheduled = false
             publishSome()
         }
         if wait == 0 {
-            channel.onLoop(turn)
+            eventLoop.assumeIsolated().execute(turn)
         } else {
-            channel.onLoop(afterNanoseconds: max(wait, Self.shortestWait), turn)
+            let delay = Int64(clamping: max(wait, Self.minWaitNanoseconds))
+            eventLoop.assumeIsolated().scheduleTask(in: .nanoseconds(delay), turn)
         }
     }
 
@@ -163,14 +213,14 @@ final class LoadPublisher: @unchecked Sendable {
             guard let self else { return }
             switch reply {
             case .failure(let error):
-                ending.withLock { $0 = $0 ?? error }
+                totals.fail(error)
             case .success:
                 let now = DispatchTime.now().uptimeNanoseconds
                 latency.record(nanoseconds: now - transactionBegin)
                 openPublishes = 0
                 isCommitting = false
-                confirmedTotal.add(UInt64(plan.transactionSize), ordering: .relaxed)
-                lastEventTime.store(now, ordering: .relaxed)
+                totals.confirmed.add(UInt64(plan.transactionSize), ordering: .relaxed)
+                totals.lastEvent.store(now, ordering: .relaxed)
                 publishSome()
             }
         }
@@ -184,7 +234,7 @@ final class LoadPublisher: @unchecked Sendable {
         var count: UInt64 = 0
         for number in first...tag where !confirmedBeyond.contains(number) {
             count += 1
-            let sent = times[Int((number - 1) % UInt64(plan.confirmWindow))]
+            let sent = publishTimes[Int((number - 1) % UInt64(plan.confirmWindow))]
             latency.record(nanoseconds: now > sent ? now - sent : 0)
         }
         if multiple || tag == confirmedUpTo + 1 {
@@ -197,11 +247,11 @@ final class LoadPublisher: @unchecked Sendable {
             confirmedBeyond.insert(tag)
         }
         if isAck {
-            confirmedTotal.add(count, ordering: .relaxed)
+            totals.confirmed.add(count, ordering: .relaxed)
         } else {
-            refusedTotal.add(count, ordering: .relaxed)
+            totals.refused.add(count, ordering: .relaxed)
         }
-        lastEventTime.store(now, ordering: .relaxed)
+        totals.lastEvent.store(now, ordering: .relaxed)
         publishSome()
     }
 }

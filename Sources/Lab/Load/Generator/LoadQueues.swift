@@ -6,8 +6,8 @@ struct LoadQueues {
     let names: [String]
     private let isDurable: Bool
     private let arguments: FieldTable
-    /// Channels that queues are declared and deleted on.
-    private static let lanes = 32
+    /// The most channels that declare or delete queues concurrently.
+    private static let maxChannels = 32
 
     /// The queues for a plan, with unique names that begin with a prefix.
     init(plan: LoadPlan, prefix: String) {
@@ -20,23 +20,23 @@ struct LoadQueues {
 
     /// Declares all queues. Throws the broker's refusal; some queues may exist then.
     func declare(on connection: ClientConnection) async throws {
-        try await onLanes(of: connection) { QueueDeclare(queue: $0, durable: isDurable, arguments: arguments) }
+        try await callForEachQueue(on: connection) { QueueDeclare(queue: $0, durable: isDurable, arguments: arguments) }
     }
 
     /// Deletes all queues that exist.
     func delete(on connection: ClientConnection) async throws {
-        try await onLanes(of: connection) { QueueDelete(queue: $0) }
+        try await callForEachQueue(on: connection) { QueueDelete(queue: $0) }
     }
 
     /// Calls a method for each queue, on several channels at once. A broker answers the methods of one channel one
     /// after the other, each after its change is on disk; the changes of several channels reach the disk together.
-    private func onLanes(
-        of connection: ClientConnection, _ method: (String) -> some MethodPayload & Sendable
+    private func callForEachQueue(
+        on connection: ClientConnection, _ method: (String) -> some MethodPayload & Sendable
     ) async throws {
-        let lanes = min(Self.lanes, names.count)
+        let channelCount = min(Self.maxChannels, names.count)
         try await withThrowingTaskGroup(of: Void.self) { group in
-            for lane in 0..<lanes {
-                let methods = stride(from: lane, to: names.count, by: lanes).map { method(names[$0]) }
+            for channel in 0..<channelCount {
+                let methods = stride(from: channel, to: names.count, by: channelCount).map { method(names[$0]) }
                 group.addTask {
                     try await connection.openChannel().call(all: methods)
                 }

@@ -1,10 +1,9 @@
 /// The results of one round.
 package struct LoadReport: Hashable, Sendable, Codable {
-    /// The plan of the round.
     package var plan: LoadPlan
     /// The broker, as "HOST:PORT".
     package var broker: String
-    /// Product and version, as the broker says.
+    /// Product and version, as reported by the broker.
     package var product: String
     /// Messages published.
     package var published: UInt64
@@ -20,7 +19,7 @@ package struct LoadReport: Hashable, Sendable, Codable {
     /// consumed. With a limit on consuming it is `consumeRate`, because messages that are left when publishing ends are
     /// consumed without that limit.
     package private(set) var rate: Double
-    /// Megabytes (10^6 octets) of bodies a second at that rate.
+    /// Megabytes (10^6 bytes) of bodies a second at that rate.
     package private(set) var megabytesPerSecond: Double
     /// Messages a second published while publishing lasted.
     package var publishRate: Double
@@ -29,23 +28,21 @@ package struct LoadReport: Hashable, Sendable, Codable {
     /// Microseconds from publish to confirm, or from the first publish of a transaction to its commit; nil without
     /// either.
     package var confirmLatency: Latency?
-    /// Microseconds from publish to delivery; nil without consumers or with bodies under 8 octets.
+    /// Microseconds from publish to delivery; nil without consumers or with bodies under 8 bytes.
     package var deliveryLatency: Latency?
     /// Microseconds of the broker's CPU time for each message; nil without its process id.
     package var serverMicrosecondsPerMessage: Double?
 
     /// Percentiles in microseconds.
     package struct Latency: Hashable, Sendable, Codable {
-        /// Half are faster.
+        /// The 50th percentile.
         package var median: Double
-        /// 99 of 100 are faster.
+        /// The 99th percentile.
         package var p99: Double
-        /// 999 of 1000 are faster.
+        /// The 99.9th percentile.
         package var p999: Double
-        /// The slowest.
         package var maximum: Double
 
-        /// Percentiles.
         package init(median: Double, p99: Double, p999: Double, maximum: Double) {
             self.median = median
             self.p99 = p99
@@ -69,7 +66,8 @@ package struct LoadReport: Hashable, Sendable, Codable {
         self.seconds = seconds
         self.publishRate = publishRate
         self.consumeRate = consumeRate
-        let overall = seconds > 0 ? Double(consumed > 0 ? consumed : published) / seconds : 0
+        let counted = consumed > 0 ? consumed : published
+        let overall = seconds > 0 ? Double(counted) / seconds : 0
         rate = plan.consumeRate > 0 ? consumeRate : overall
         megabytesPerSecond = rate * Double(plan.bodyBytes) / 1e6
     }

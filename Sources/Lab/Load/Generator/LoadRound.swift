@@ -3,10 +3,12 @@ internal import WarrenAMQPClient
 
 /// One round of load, from the first publish until every message is confirmed and consumed.
 struct LoadRound {
-    /// Time without any event after which missing messages count as lost, nanoseconds.
-    private static let patience: UInt64 = 10_000_000_000
-    /// Time between two checks whether everything has arrived, milliseconds.
-    private static let lookMilliseconds = 2
+    /// After this time without any event, missing messages count as lost.
+    private static let drainTimeoutNanoseconds: UInt64 = 10_000_000_000
+    /// The time between two checks whether everything has arrived.
+    private static let checkInterval = Duration.milliseconds(2)
+    /// While draining, progress is reported about once a second.
+    private static let checksPerProgress = 500
 
     let plan: LoadPlan
     /// "HOST:PORT".
@@ -36,7 +38,7 @@ struct LoadRound {
         while DispatchTime.now().uptimeNanoseconds < end {
             let left = Duration.nanoseconds(Int64(end - min(end, DispatchTime.now().uptimeNanoseconds)))
             try await Task.sleep(for: min(left, interval))
-            progress(meter.look(.publishing, published: published, consumed: consumed))
+            progress(meter.measure(.publishing, published: published, consumed: consumed))
             try checkFailures()
         }
         let stopped = DispatchTime.now().uptimeNanoseconds
@@ -44,10 +46,9 @@ struct LoadRound {
         let consumedInTime = consumed
         for publisher in publishers { await publisher.stop() }
         for consumer in consumers { consumer.liftRate() }
-        try await drained { progress(meter.look(.draining, published: published, consumed: consumed)) }
+        try await drain { progress(meter.measure(.draining, published: published, consumed: consumed)) }
         let last = lastEvent ?? begin
         let cpuAfter = serverProcess.flatMap(ProcessTime.seconds)
-        // Close the connections before the latencies are read: their event loops write them.
         for connection in connections { await connection.close() }
 
         let publishing = Double(stopped - begin) / 1e9
@@ -56,8 +57,12 @@ struct LoadRound {
             confirmed: publishers.reduce(0) { $0 + $1.confirmed }, refused: publishers.reduce(0) { $0 + $1.refused },
             consumed: consumed, seconds: Double(last - begin) / 1e9,
             publishRate: Double(publishedInTime) / publishing, consumeRate: Double(consumedInTime) / publishing)
-        report.confirmLatency = LatencyRecorder.merged(publishers.map(\.latency))
-        report.deliveryLatency = LatencyRecorder.merged(consumers.map(\.latency))
+        var confirmLatencies: [LatencyRecorder] = []
+        for publisher in publishers { confirmLatencies.append(await publisher.latency()) }
+        report.confirmLatency = LatencyRecorder.merged(confirmLatencies)
+        var deliveryLatencies: [LatencyRecorder] = []
+        for consumer in consumers { deliveryLatencies.append(await consumer.latency()) }
+        report.deliveryLatency = LatencyRecorder.merged(deliveryLatencies)
         if let cpuBefore, let cpuAfter, published > 0 {
             report.serverMicrosecondsPerMessage = (cpuAfter - cpuBefore) * 1e6 / Double(published)
         }
@@ -74,27 +79,29 @@ struct LoadRound {
     }
 
     /// Waits until everything published is confirmed and consumed.
-    private func drained(progress: () -> Void) async throws {
-        var looks = 0
+    private func drain(progress: () -> Void) async throws {
+        var checks = 0
         while true {
             // Read `published` last, so that it is never lower than the confirmed and consumed messages.
             let settled = publishers.reduce(0) { $0 + $1.confirmed + $1.refused }
             let consumed = consumed
             let published = published
-            let isConfirmed = (plan.confirmWindow == 0 && plan.transactionSize == 0) || settled == published
-            if isConfirmed, plan.consumers == 0 || consumed == published { return }
+            let expectsConfirms = plan.confirmWindow != 0 || plan.transactionSize != 0
+            let isConfirmed = !expectsConfirms || settled == published
+            let isConsumed = plan.consumers == 0 || consumed == published
+            if isConfirmed, isConsumed { return }
             if plan.consumers > 0, consumed > published {
                 throw LoadError.miscounted("\(consumed) messages were consumed and \(published) published")
             }
             try checkFailures()
-            if DispatchTime.now().uptimeNanoseconds > (lastEvent ?? 0) + Self.patience {
+            if DispatchTime.now().uptimeNanoseconds > (lastEvent ?? 0) + Self.drainTimeoutNanoseconds {
                 throw LoadError.miscounted(
                     "of \(published) messages published, \(settled) were confirmed and \(consumed) consumed; then "
-                        + "nothing came for \(Self.patience / 1_000_000_000) s")
+                        + "nothing came for \(Self.drainTimeoutNanoseconds / 1_000_000_000) s")
             }
-            looks += 1
-            if looks % 500 == 0 { progress() }
-            try await Task.sleep(for: .milliseconds(Self.lookMilliseconds))
+            checks += 1
+            if checks % Self.checksPerProgress == 0 { progress() }
+            try await Task.sleep(for: Self.checkInterval)
         }
     }
 
@@ -105,7 +112,7 @@ struct LoadRound {
 
         init(begin: UInt64) { time = begin }
 
-        mutating func look(_ phase: LoadProgress.Phase, published: UInt64, consumed: UInt64) -> LoadProgress {
+        mutating func measure(_ phase: LoadProgress.Phase, published: UInt64, consumed: UInt64) -> LoadProgress {
             let now = DispatchTime.now().uptimeNanoseconds
             latest = latest.next(phase, published: published, consumed: consumed, seconds: Double(now - time) / 1e9)
             time = now

@@ -12,7 +12,7 @@ struct FrameTests {
         var bytes: [UInt8] = []
         let transport = Keeper { bytes += $0 }
         var link = ClusterLink(to: 2)
-        link.write(Heartbeat(from: 1, to: 2, incarnation: 7, heard: 3))
+        link.write(PeerHeartbeat(from: 1, to: 2, incarnation: 7, heard: 3))
         link.write(.proposal, group: 1) { $0 += [1, 2, 3] }
         link.flush(transport)
         #expect(try frames(bytes).map(\.kind) == [.heartbeat, .proposal])

@@ -4,7 +4,7 @@ import WarrenRaft
 struct EventQueue {
     enum Event {
         case message(bytes: [UInt8], from: UInt32, to: UInt32, link: Int)
-        case heartbeat(Heartbeat, link: Int)
+        case heartbeat(PeerHeartbeat, link: Int)
         case synced(node: UInt32, incarnation: UInt64, ticket: UInt64)
         case supply(node: UInt32, incarnation: UInt64, SnapshotRead)
         case installed(node: UInt32, incarnation: UInt64, SnapshotMark)

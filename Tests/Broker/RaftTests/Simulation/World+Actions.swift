@@ -25,7 +25,7 @@ extension World {
         case ..<62: try applySnapshot(on: node, keeping: UInt64(dice.below(6)))
         case ..<68: try crash(node)
         case ..<75: try cut(node)
-        case ..<79: if let other = dice.pick(nodes), other.exact != node.exact { try resetLink(node, other) }
+        case ..<79: if let other = dice.pick(nodes), other !== node { try resetLink(node, other) }
         case ..<83: try transfer(to: node)
         case ..<95: try changeMembership(node)
         case ..<97: try wipe(node)
@@ -51,7 +51,7 @@ extension World {
     /// log that they had in common: when the leader is back, a snapshot contradicts its log.
     private func ambush() throws(Checker.Failure) {
         guard let leader else { return }
-        for other in nodes where other.exact != leader.exact {
+        for other in nodes where other !== leader {
             isCut[Int(leader.id)][Int(other.id)] = true
             isCut[Int(other.id)][Int(leader.id)] = true
             try resetLink(leader, other)
@@ -63,7 +63,7 @@ extension World {
 
     /// The other nodes take snapshots without keeping entries, and all links are whole again.
     func relieve(_ node: SimulatedNode) throws(Checker.Failure) {
-        for other in nodes where other.exact != node.exact { try applySnapshot(on: other, keeping: 0) }
+        for other in nodes where other !== node { try applySnapshot(on: other, keeping: 0) }
         for row in isCut.indices { for column in isCut[row].indices { isCut[row][column] = false } }
     }
 
@@ -114,7 +114,7 @@ extension World {
         node.crash(survivingWrites: dice.below(3))
         queue.add(.restart(node: node.id), at: now + dice.time(downtime))
         guard dice.chance(70) else { return }
-        for other in nodes where other.exact != node.exact { try resetLink(node, other) }
+        for other in nodes where other !== node { try resetLink(node, other) }
     }
 
     private func cut(_ node: SimulatedNode) throws(Checker.Failure) {
@@ -125,7 +125,7 @@ extension World {
             return
         }
         let isOneWay = dice.chance(40)
-        for other in nodes where other.exact != node.exact && dice.chance(70) {
+        for other in nodes where other !== node && dice.chance(70) {
             isCut[Int(node.id)][Int(other.id)] = true
             if !isOneWay { isCut[Int(other.id)][Int(node.id)] = true }
             if dice.chance(40) { try resetLink(node, other) }
@@ -181,7 +181,7 @@ extension World {
         node.member = MemberID(node: node.id, incarnation: node.member.incarnation + 1)
         node.disk = Disk(.beginning(.none))
         disks[node.member] = node.disk
-        for other in nodes where other.exact != node.exact { try resetLink(node, other) }
+        for other in nodes where other !== node { try resetLink(node, other) }
         try start(node)
     }
 }

@@ -255,7 +255,7 @@ final class World {
         carry(from: from, to: to) { .message(bytes: bytes, from: from, to: to, link: $0) }
     }
 
-    private func send(_ heartbeat: Heartbeat) {
+    private func send(_ heartbeat: PeerHeartbeat) {
         carry(from: heartbeat.from, to: heartbeat.to) { .heartbeat(heartbeat, link: $0) }
     }
 

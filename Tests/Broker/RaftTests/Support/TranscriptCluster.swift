@@ -232,7 +232,8 @@ final class TranscriptCluster {
             return "has \(reply.match)\(received) commit \(reply.commit)\(round)"
         case .appendRefusal(let refusal): return "lacks \(refusal.previousIndex), may agree at \(refusal.hint)"
         case .vote(let request):
-            let kind = request.isPreVote ? "pre-vote?" : request.isTransfer ? "vote (transfer)?" : "vote?"
+            let vote = request.isTransfer ? "vote (transfer)?" : "vote?"
+            let kind = request.isPreVote ? "pre-vote?" : vote
             return "\(kind) last \(request.last)"
         case .voteReply(let reply):
             return "\(reply.isPreVote ? "pre-vote" : "vote") \(reply.candidacy) \(reply.isGranted ? "yes" : "no")"

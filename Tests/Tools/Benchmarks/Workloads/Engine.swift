@@ -6,7 +6,7 @@ internal import WarrenJournal
 package final class Engine: Transport {
     /// Publishes in one read.
     package static let batch = 500
-    /// Octets of a body.
+    /// Bytes of a body.
     static let bodyBytes = 100
     /// Time that passes with each read, nanoseconds: some timers come due, as they do in a busy broker.
     private static let readNanoseconds: UInt64 = 1_000_000

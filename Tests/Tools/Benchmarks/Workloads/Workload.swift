@@ -126,7 +126,7 @@ package struct Workload: Sendable {
     }
 
     private static let journalRecords = 500
-    /// Octets of a record: a small message with its header.
+    /// Bytes of a record: a small message with its header.
     private static let recordBytes = 150
 
     @Sendable

@@ -21,7 +21,7 @@ enum FrameText {
     private static func text(_ frame: ClusterFrame) -> String {
         switch frame.kind {
         case .heartbeat:
-            guard let heartbeat = Heartbeat(frame.payload) else { return "heartbeat?" }
+            guard let heartbeat = PeerHeartbeat(frame.payload) else { return "heartbeat?" }
             return "heartbeat of start \(heartbeat.incarnation), hears \(heartbeat.heard)"
         case .raft:
             guard let message = try? RaftMessage(decoding: Array(frame.payload)[...]) else { return "raft?" }

@@ -1,18 +1,18 @@
 internal import Synchronization
 
-/// Parcels from the other nodes that wait for one node's loop, in one lane for each sender. Any thread may post; only
-/// the loop takes.
-final class Mailbox: Sendable {
+/// Parcels from the other nodes that wait for one node's loop, in one lane for each sender. Any thread may post, but
+/// only the loop dequeues.
+final class PeerInbox: Sendable {
     /// Bytes from another node, or a change of its link.
     struct Parcel: Sendable {
         enum Content: Sendable {
             /// Bytes that the sender's node sent at once.
             case bytes([UInt8])
-            /// The link was opened; no other opening has this number.
+            /// The link was opened. The number is unique to this opening.
             case opened(UInt64)
             /// The link was lost, with all bytes that were on their way.
             case reset
-            /// The link was closed because the sender was shut down in order.
+            /// The link was closed because the sender shut down gracefully.
             case stopped
         }
 
@@ -54,7 +54,7 @@ final class Mailbox: Sendable {
     /// Wakes the loop, so that it takes the parcels.
     private let wake: @Sendable () -> Void
 
-    /// An empty mailbox for a cluster of `nodes` nodes. `wake` is called for a new parcel, but not again until the loop
+    /// An empty inbox for a cluster of `nodes` nodes. `wake` is called for a new parcel, but not again until the loop
     /// has taken it.
     init(nodes: Int, wake: @escaping @Sendable () -> Void) {
         state = Mutex(State(lanes: Array(repeating: Lane(), count: nodes)))
@@ -86,14 +86,14 @@ final class Mailbox: Sendable {
             state.isWakeDue = false
             var taken: [Parcel] = []
             var next: UInt64?
-            for place in state.lanes.indices where !state.lanes[place].parcels.isEmpty {
-                let waiting = state.lanes[place].parcels
+            for index in state.lanes.indices where !state.lanes[index].parcels.isEmpty {
+                let waiting = state.lanes[index].parcels
                 let count = waiting.firstIndex { $0.due > now } ?? waiting.count
                 taken += waiting[..<count]
                 for parcel in waiting[..<count] {
-                    if case .bytes(let bytes) = parcel.content { state.lanes[place].byteCount -= bytes.count }
+                    if case .bytes(let bytes) = parcel.content { state.lanes[index].byteCount -= bytes.count }
                 }
-                state.lanes[place].parcels.removeFirst(count)
+                state.lanes[index].parcels.removeFirst(count)
                 if count < waiting.count { next = min(next ?? .max, waiting[count].due) }
             }
             return (taken, next)
@@ -102,7 +102,7 @@ final class Mailbox: Sendable {
 
     /// Opens the link at both ends at once, so that neither node can send before the other can receive. Returns after
     /// both were told.
-    static func open(_ one: (UInt32, Mailbox), _ other: (UInt32, Mailbox), opening: UInt64, delay: UInt64) {
+    static func open(_ one: (UInt32, PeerInbox), _ other: (UInt32, PeerInbox), opening: UInt64, delay: UInt64) {
         change(one, other) { lane, peer in
             // Appended: the lane may still hold the `reset` of the previous opening.
             lane.parcels.append(Parcel(from: peer, content: .opened(opening), due: 0))
@@ -112,8 +112,8 @@ final class Mailbox: Sendable {
     }
 
     /// Closes the link: parcels on their way are lost, and both nodes are told. `stopped` is the node that was shut
-    /// down in order, if any: what it has sent still arrives, before the other node is told.
-    static func close(_ one: (UInt32, Mailbox), _ other: (UInt32, Mailbox), stopped: UInt32? = nil) {
+    /// down gracefully, if any. What it has sent is delivered before the other node is notified.
+    static func close(_ one: (UInt32, PeerInbox), _ other: (UInt32, PeerInbox), stopped: UInt32? = nil) {
         change(one, other) { lane, peer in
             guard lane.opening != 0 else { return }
             guard peer == stopped else {
@@ -129,20 +129,20 @@ final class Mailbox: Sendable {
     /// Closes all lanes and drops their parcels: the receiving node has ended.
     func clear() {
         state.withLock { state in
-            for place in state.lanes.indices { state.lanes[place] = Lane() }
+            for index in state.lanes.indices { state.lanes[index] = Lane() }
             state.isWakeDue = false
         }
     }
 
     /// Sets how long later parcels take on the link.
-    static func delay(_ one: (UInt32, Mailbox), _ other: (UInt32, Mailbox), by nanoseconds: UInt64) {
+    static func delay(_ one: (UInt32, PeerInbox), _ other: (UInt32, PeerInbox), by nanoseconds: UInt64) {
         change(one, other) { lane, _ in lane.delay = nanoseconds }
     }
 
     /// Changes both directions of a link together. The lower node number is locked first, so that two changes cannot
     /// deadlock.
     private static func change(
-        _ one: (UInt32, Mailbox), _ other: (UInt32, Mailbox), _ body: (inout Lane, _ peer: UInt32) -> Void
+        _ one: (UInt32, PeerInbox), _ other: (UInt32, PeerInbox), _ body: (inout Lane, _ peer: UInt32) -> Void
     ) {
         let (low, high) = one.0 < other.0 ? (one, other) : (other, one)
         let (wakeLow, wakeHigh) = low.1.state.withLock { lowState in
@@ -158,7 +158,7 @@ final class Mailbox: Sendable {
     }
 }
 
-extension Mailbox.State {
+extension PeerInbox.State {
     /// Whether the loop must be woken for a new parcel.
     fileprivate mutating func takeWake() -> Bool {
         defer { isWakeDue = true }

@@ -2,14 +2,14 @@ internal import NIOCore
 internal import WarrenAuth
 
 /// The client that sends a request.
-struct Client: Sendable {
+struct APIClient: Sendable {
     /// Its address, without the port.
     var address = "127.0.0.1"
     /// Whether it is on the broker's own machine.
     var isOnThisMachine = true
 }
 
-extension Client {
+extension APIClient {
     /// The client at the other end of a connection.
     init(_ channel: any Channel) {
         let address = channel.remoteAddress?.ipAddress

@@ -1,6 +1,6 @@
 /// The order that a query asks for: `sort=message_stats.publish` names any field, and `sort_reverse=true` reverses the
 /// whole list.
-struct ListOrder {
+struct RequestedOrder {
     private let field: [Substring]
     private let isReversed: Bool
 
@@ -21,7 +21,7 @@ struct ListOrder {
         return isReversed ? positions.reversed() : positions
     }
 
-    /// Orders values as Erlang does: numbers, then `false`, `null` and `true`, then objects and arrays, then texts. A
+    /// Orders values as Erlang does: numbers, then `false`, `null` and `true`, then objects and arrays, then strings. A
     /// missing value counts as 0, as in RabbitMQ.
     private struct Key: Comparable {
         private var rank = 0

@@ -2,28 +2,28 @@
 ///
 /// After a delay it catches up on a limited part of the missed time, so that a long stop is not followed by an equally
 /// long burst.
-struct Pace {
+struct RateLimiter {
     /// Nanoseconds from one message to the next.
     private let interval: Double
     /// The longest time to catch up on, nanoseconds.
-    private let arrears: Double
+    private let maxCatchUp: Double
     /// When the next message is due, nanoseconds on the clock that is passed to `due(at:)`.
     private var next: Double
 
-    /// A rate in messages a second, from a time in nanoseconds on.
-    init(rate: Double, from begin: UInt64, arrearsNanoseconds: UInt64) {
+    /// Creates a limiter for `rate` messages per second. The first message is due at `begin`, in nanoseconds.
+    init(rate: Double, from begin: UInt64, maxCatchUpNanoseconds: UInt64) {
         interval = 1e9 / rate
-        arrears = Double(arrearsNanoseconds)
+        maxCatchUp = Double(maxCatchUpNanoseconds)
         next = Double(begin)
     }
 
-    /// Messages that are due at a time in nanoseconds.
+    /// Returns how many messages are due at `now`, in nanoseconds.
     mutating func due(at now: UInt64) -> Int {
-        next = max(next, Double(now) - arrears)
+        next = max(next, Double(now) - maxCatchUp)
         return next > Double(now) ? 0 : Int((Double(now) - next) / interval) + 1
     }
 
-    /// Counts messages as done.
+    /// Records that `count` messages were sent or acknowledged.
     mutating func advance(_ count: Int) { next += Double(count) * interval }
 
     /// Nanoseconds until the next message is due; 0 when it is.

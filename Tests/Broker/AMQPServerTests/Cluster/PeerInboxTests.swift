@@ -3,19 +3,19 @@ import Testing
 
 @testable import WarrenLocalCluster
 
-@Suite("Mailboxes between nodes")
-struct MailboxTests {
+@Suite("Inboxes between nodes")
+struct PeerInboxTests {
     private final class Wakes: Sendable {
         let count = Atomic(0)
     }
 
     private let wakes = [Wakes(), Wakes()]
-    private let boxes: [Mailbox]
-    private var ends: ((UInt32, Mailbox), (UInt32, Mailbox)) { ((1, boxes[0]), (2, boxes[1])) }
+    private let boxes: [PeerInbox]
+    private var ends: ((UInt32, PeerInbox), (UInt32, PeerInbox)) { ((1, boxes[0]), (2, boxes[1])) }
 
-    init() { boxes = wakes.map { wakes in Mailbox(nodes: 2) { wakes.count.add(1, ordering: .relaxed) } } }
+    init() { boxes = wakes.map { wakes in PeerInbox(nodes: 2) { wakes.count.add(1, ordering: .relaxed) } } }
 
-    private func post(_ bytes: [UInt8], _ opening: UInt64, now: UInt64 = 0) -> Mailbox.Outcome {
+    private func post(_ bytes: [UInt8], _ opening: UInt64, now: UInt64 = 0) -> PeerInbox.Outcome {
         bytes.withUnsafeBytes { boxes[1].post($0, from: 1, opening: opening, now: now) }
     }
 
@@ -34,7 +34,7 @@ struct MailboxTests {
     @Test("bytes come in order, behind the opening of their link, with one wake-up for all that was not taken")
     func order() {
         #expect(post([1], 1) == .lost)
-        Mailbox.open(ends.0, ends.1, opening: 7, delay: 0)
+        PeerInbox.open(ends.0, ends.1, opening: 7, delay: 0)
         #expect(post([1], 7) == .taken && post([2], 7) == .taken && post([3], 6) == .lost)
         #expect(wakes[1].count.load(ordering: .relaxed) == 1)
         #expect(dequeue() == ["opened 7", "[1]", "[2]"])
@@ -46,11 +46,11 @@ struct MailboxTests {
 
     @Test("a link that is lost loses what was on its way, and both ends are told, also when it is back at once")
     func reset() {
-        Mailbox.open(ends.0, ends.1, opening: 1, delay: 0)
+        PeerInbox.open(ends.0, ends.1, opening: 1, delay: 0)
         _ = post([1], 1)
-        Mailbox.close(ends.0, ends.1)
+        PeerInbox.close(ends.0, ends.1)
         #expect(post([2], 1) == .lost)
-        Mailbox.open(ends.0, ends.1, opening: 2, delay: 0)
+        PeerInbox.open(ends.0, ends.1, opening: 2, delay: 0)
         #expect(post([3], 1) == .lost)
         #expect(post([4], 2) == .taken)
         #expect(dequeue() == ["reset", "opened 2", "[4]"])
@@ -59,10 +59,10 @@ struct MailboxTests {
 
     @Test("what a node sends before it is stopped in order arrives, and only then do the others learn that it was")
     func stopped() {
-        Mailbox.open(ends.0, ends.1, opening: 1, delay: 100)
+        PeerInbox.open(ends.0, ends.1, opening: 1, delay: 100)
         _ = boxes[0].dequeue(now: 0)
         #expect(post([1], 1) == .taken)
-        Mailbox.close(ends.0, ends.1, stopped: 1)
+        PeerInbox.close(ends.0, ends.1, stopped: 1)
         #expect(post([2], 1) == .lost)
         #expect(dequeue() == ["opened 1"])
         #expect(dequeue(now: 100) == ["[1]", "stopped"])
@@ -71,8 +71,8 @@ struct MailboxTests {
 
     @Test("what waits is bounded; one parcel may be as large as it likes")
     func bound() {
-        Mailbox.open(ends.0, ends.1, opening: 1, delay: 0)
-        let large = [UInt8](repeating: 0, count: Mailbox.maxLaneBytes + 1)
+        PeerInbox.open(ends.0, ends.1, opening: 1, delay: 0)
+        let large = [UInt8](repeating: 0, count: PeerInbox.maxLaneBytes + 1)
         #expect(post(large, 1) == .taken)
         #expect(post([1], 1) == .full)
         #expect(dequeue() == ["opened 1", "\(large.count) bytes"])
@@ -81,12 +81,12 @@ struct MailboxTests {
 
     @Test("a slow link delays everything by as much and keeps the order, also when it is made fast again")
     func delay() {
-        Mailbox.open(ends.0, ends.1, opening: 1, delay: 100)
+        PeerInbox.open(ends.0, ends.1, opening: 1, delay: 100)
         #expect(dequeue() == ["opened 1"])
         _ = post([1], 1, now: 10)
         #expect(boxes[1].dequeue(now: 50).next == 110)
         _ = post([2], 1, now: 60)
-        Mailbox.delay(ends.0, ends.1, by: 0)
+        PeerInbox.delay(ends.0, ends.1, by: 0)
         _ = post([3], 1, now: 70)
         #expect(dequeue(now: 110) == ["[1]"])
         #expect(boxes[1].dequeue(now: 120).next == 160)
@@ -99,7 +99,7 @@ struct MailboxTests {
         links.started(1)
         links.started(2)
         #expect(dequeue() == ["opened 1"])
-        let large = [UInt8](repeating: 0, count: Mailbox.maxLaneBytes)
+        let large = [UInt8](repeating: 0, count: PeerInbox.maxLaneBytes)
         #expect(post(large, 1) == .taken && post([1], 1) == .full)
         links.overflowed(1, 2)
         #expect(dequeue() == ["reset", "opened 2"])

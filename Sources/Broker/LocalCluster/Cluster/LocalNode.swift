@@ -7,14 +7,15 @@ internal import WarrenEngine
 internal import WarrenJournal
 internal import WarrenManagementModel
 
-/// The place of one node in a cluster: thread, port, directory and name. They stay when the node crashes and restarts.
-final class ClusterNode: NodeLoop, @unchecked Sendable {
+/// One node of a local cluster, with its thread, ports, directory and name. These outlive crashes and restarts of the
+/// node.
+final class LocalNode: NodeLoop, @unchecked Sendable {
     /// The node's state as other threads see it.
     struct View: Sendable {
         enum Phase: Sendable { case dead, running, paused }
 
         var phase = Phase.dead
-        /// Whether a dead node was shut down in order.
+        /// Whether a dead node was shut down gracefully.
         var wasStopped = false
         var isServing = false
         /// Whether it has served since its start.
@@ -34,9 +35,9 @@ final class ClusterNode: NodeLoop, @unchecked Sendable {
     let recorder = TimelineRecorder()
     let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
     let eventLoop: any EventLoop
-    private let settings: ClusterNodeSettings
+    private let settings: LocalNodeSettings
     private let view = Mutex(View())
-    private let asks = PendingAsks()
+    private let pendingRequests = PendingAsks()
     private let gate = PauseGate()
 
     // Only touched on the loop.
@@ -49,7 +50,7 @@ final class ClusterNode: NodeLoop, @unchecked Sendable {
     /// Called once when the disk of its node fails.
     var diskFailed: @Sendable (StorageError) -> Void = { _ in }
 
-    init(_ number: UInt32, name: String, ports: [NodePort], settings: ClusterNodeSettings) {
+    init(_ number: UInt32, name: String, ports: [NodePort], settings: LocalNodeSettings) {
         self.number = number
         self.name = name
         self.ports = ports
@@ -83,31 +84,31 @@ final class ClusterNode: NodeLoop, @unchecked Sendable {
         changed(before, now)
     }
 
-    /// Called by other nodes: the mailbox has new parcels.
+    /// Called by other nodes: the inbox has new parcels.
     func wake() {
         eventLoop.execute { [self] in driver?.tick() }
     }
 
-    // MARK: Lives
+    // MARK: Starting and ending
 
     /// Starts the node from its directory. Throws `StorageError` if the directory cannot be used or read.
     func start(
-        _ links: ClusterLinks, _ mailboxes: [Mailbox], progress: @escaping @Sendable (DataDirectory.Progress) -> Void
+        _ links: ClusterLinks, _ inboxes: [PeerInbox], progress: @escaping @Sendable (DataDirectory.Progress) -> Void
     ) async throws -> RecoverySummary? {
-        let summary = try await eventLoop.submit { [self] in try begin(links, mailboxes, progress) }.get()
+        let summary = try await eventLoop.submit { [self] in try begin(links, inboxes, progress) }.get()
         links.started(number)
         return summary
     }
 
     private func begin(
-        _ links: ClusterLinks, _ mailboxes: [Mailbox], _ progress: (DataDirectory.Progress) -> Void
+        _ links: ClusterLinks, _ inboxes: [PeerInbox], _ progress: (DataDirectory.Progress) -> Void
     ) throws -> RecoverySummary? {
         let driver = NodeDriver(eventLoop: eventLoop)
-        let ends = LinkEnds(number, mailboxes, links) { [unowned driver] in driver.now }
+        let ends = LinkEnds(number, inboxes, links) { [unowned driver] in driver.now }
         driver.beforeTick = { [unowned self, ends] node, now in
             if let next = ends.deliver(to: node, now: now) { deliverLater(at: next) }
         }
-        driver.afterTick = { [unowned self] node in look(at: node) }
+        driver.afterTick = { [unowned self] node in updateServingState(at: node) }
         let summary = try driver.start(
             settings.configuration(of: number), data: settings.data(of: number),
             membership: { [self] incarnation in
@@ -134,8 +135,8 @@ final class ClusterNode: NodeLoop, @unchecked Sendable {
         }
     }
 
-    /// After a tick: the AMQP port is open only while the node serves.
-    private func look(at node: Node) {
+    /// Runs after each tick, and keeps the AMQP ports open only while the node serves.
+    private func updateServingState(at node: Node) {
         let isServing = node.isServing
         let isInMinority = node.isInMinority
         let before = view.withLock { $0 }
@@ -179,7 +180,7 @@ final class ClusterNode: NodeLoop, @unchecked Sendable {
             view.listenFailure = failure
             view.wasStopped = inOrder
         }
-        asks.giveUp()
+        pendingRequests.giveUp()
     }
 
     // MARK: Pausing
@@ -195,7 +196,7 @@ final class ClusterNode: NodeLoop, @unchecked Sendable {
                 }
             }
         }
-        asks.giveUp()
+        pendingRequests.giveUp()
     }
 
     /// Continues after a pause.
@@ -210,7 +211,7 @@ final class ClusterNode: NodeLoop, @unchecked Sendable {
             // Under the lock, so that no pause can begin between the check and the call.
             view.withLock { view in
                 if view.phase == .paused {
-                    gate.letDo {
+                    gate.run {
                         continuation.resume(returning: Carried(work()))
                         return leavesPause
                     }
@@ -244,7 +245,7 @@ final class ClusterNode: NodeLoop, @unchecked Sendable {
         _ work: @escaping @Sendable (Node, _ reply: @escaping @Sendable (Value?) -> Void) -> Void
     ) async -> Value? {
         await withCheckedContinuation { continuation in
-            let reply = asks.begin(continuation)
+            let reply = pendingRequests.begin(continuation)
             guard state.phase == .running else { return reply(nil) }
             perform { node in
                 guard let node else { return reply(nil) }

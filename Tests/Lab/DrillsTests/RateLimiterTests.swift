@@ -2,28 +2,28 @@ import Testing
 
 @testable import WarrenLoad
 
-@Suite("The pace of a load")
-struct PaceTests {
+@Suite("The rate limiter of a load")
+struct RateLimiterTests {
     /// One second in nanoseconds.
     private let second: UInt64 = 1_000_000_000
 
     @Test("messages are due at even intervals, the first at once")
     func intervals() {
-        var pace = Pace(rate: 4, from: second, arrearsNanoseconds: second)
-        #expect(pace.due(at: second) == 1)
-        pace.advance(1)
-        #expect(pace.due(at: second) == 0)
-        #expect(pace.wait(at: second) == second / 4)
-        #expect(pace.due(at: second + second / 4) == 1)
+        var limiter = RateLimiter(rate: 4, from: second, maxCatchUpNanoseconds: second)
+        #expect(limiter.due(at: second) == 1)
+        limiter.advance(1)
+        #expect(limiter.due(at: second) == 0)
+        #expect(limiter.wait(at: second) == second / 4)
+        #expect(limiter.due(at: second + second / 4) == 1)
     }
 
     @Test("a rate that no interval of whole nanoseconds makes is kept over a minute")
     func drift() {
-        var pace = Pace(rate: 7, from: 0, arrearsNanoseconds: second)
+        var limiter = RateLimiter(rate: 7, from: 0, maxCatchUpNanoseconds: second)
         var count = 0
         for millisecond in 0..<60_000 {
-            let due = pace.due(at: UInt64(millisecond) * 1_000_000)
-            pace.advance(due)
+            let due = limiter.due(at: UInt64(millisecond) * 1_000_000)
+            limiter.advance(due)
             count += due
         }
         #expect(count == 60 * 7)
@@ -31,9 +31,9 @@ struct PaceTests {
 
     @Test("what was missed is caught up on, up to the arrears that are allowed")
     func arrears() {
-        var pace = Pace(rate: 100, from: 0, arrearsNanoseconds: second)
-        #expect(pace.due(at: second / 2) == 51)
-        #expect(pace.due(at: 100 * second) == 101)
+        var limiter = RateLimiter(rate: 100, from: 0, maxCatchUpNanoseconds: second)
+        #expect(limiter.due(at: second / 2) == 51)
+        #expect(limiter.due(at: 100 * second) == 101)
     }
 }
 

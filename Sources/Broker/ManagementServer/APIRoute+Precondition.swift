@@ -1,12 +1,12 @@
 internal import WarrenManagementModel
 
-extension Route {
-    /// What a user needs for a route (RabbitMQ, "Management Plugin": access and permissions). Every route needs at least
-    /// the tag `management`. What is in a list, and the permissions for an operation, are the endpoint's concern.
+extension APIRoute {
+    /// What a user needs for a route (RabbitMQ, "Management Plugin": access and permissions). Every route needs at
+    /// least the tag `management`. The endpoint itself filters lists and checks the permissions for an operation.
     enum Precondition: Sendable {
         /// If the path names a vhost, a permission in it or the tag `administrator`.
         case management
-        /// The same, but the tag `monitoring` is enough without a permission.
+        /// Like `management`, but the tag `monitoring` is enough without a permission.
         case sight
         /// The tag `policymaker`, and a vhost as for `management`.
         case policymaker
@@ -17,7 +17,7 @@ extension Route {
 
 extension ManagementAPI {
     /// Throws 401 with RabbitMQ's reason unless the user has what a route needs, or 404 for a vhost that is not there.
-    func authorize(_ account: Account, for need: Route.Precondition, vhost: String?) async throws {
+    func authorize(_ account: Account, for need: APIRoute.Precondition, vhost: String?) async throws {
         switch need {
         case .administrator: if !account.has(.administrator) { throw APIFailure.refused("Not administrator user") }
         case .monitoring: if !account.has(.monitoring) { throw APIFailure.refused("Not monitor user") }

@@ -1,8 +1,8 @@
 internal import Foundation
 internal import WarrenJournal
 
-/// The data directory of a cluster that keeps nothing, removed when the cluster ends.
-struct TemporaryDirectory: Sendable {
+/// The data directory of a cluster that was started without one. It is removed when the cluster ends.
+struct TemporaryDataDirectory: Sendable {
     let path: String
 
     /// Creates it in the system's temporary directory.

@@ -1,8 +1,8 @@
 internal import HTTPTypes
 
-/// A method and a path of the API, and what answers them: `Route(.get, "/api/queues/:vhost/:name", …)`. A part that
+/// A method and a path of the API, and what answers them: `APIRoute(.get, "/api/queues/:vhost/:name", …)`. A part that
 /// begins with ":" stands for any text, which ``APIRequest/parameter(_:)`` returns.
-struct Route: Sendable {
+struct APIRoute: Sendable {
     /// Answers a request of this route.
     typealias Answer = @Sendable (ManagementAPI) -> @Sendable (APIRequest) async throws -> APIReply
 
