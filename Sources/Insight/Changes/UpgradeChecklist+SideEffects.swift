@@ -4,7 +4,8 @@ package import WarrenManagementModel
 extension UpgradeChecklist {
     /// The checklist with the side effects of the commands that change policies.
     ///
-    /// People run one command, or all of them from the top. Each is therefore checked alone, and after those above it.
+    /// People run either one command, or all of them from the top. So each is checked both alone and after those above
+    /// it.
     /// - Throws: If the broker does not answer.
     package func withSideEffects(at endpoint: any Inspecting) async throws(EndpointError) -> UpgradeChecklist {
         var checked = self

@@ -1,6 +1,6 @@
 /// Reply codes of AMQP 0-9-1 (§1.2) with RabbitMQ's names and severities.
 public enum ReplyCode: UInt16, Hashable, Sendable, CaseIterable {
-    /// All is well.
+    /// The operation succeeded.
     case success = 200
     /// A message was too large.
     case contentTooLarge = 311
@@ -12,17 +12,17 @@ public enum ReplyCode: UInt16, Hashable, Sendable, CaseIterable {
     case connectionForced = 320
     /// Unknown virtual host.
     case invalidPath = 402
-    /// Not permitted.
+    /// The user is not permitted to do this.
     case accessRefused = 403
-    /// Does not exist.
+    /// The queue or exchange does not exist.
     case notFound = 404
     /// Another connection owns the queue exclusively.
     case resourceLocked = 405
     /// A condition is not met, such as equal arguments when a queue is declared again.
     case preconditionFailed = 406
-    /// Bytes that are not a frame.
+    /// The peer sent a malformed frame.
     case frameError = 501
-    /// Arguments that cannot be read.
+    /// The arguments of a method cannot be decoded.
     case syntaxError = 502
     /// A method that is not valid at this point.
     case commandInvalid = 503
@@ -32,9 +32,9 @@ public enum ReplyCode: UInt16, Hashable, Sendable, CaseIterable {
     case unexpectedFrame = 505
     /// Too little memory or disk.
     case resourceError = 506
-    /// Forbidden for every user.
+    /// The operation is not allowed for any user.
     case notAllowed = 530
-    /// The broker does not do this.
+    /// The broker does not support the operation.
     case notImplemented = 540
     /// The broker failed.
     case internalError = 541

@@ -1,19 +1,19 @@
 package import WarrenManagementModel
 
-/// Measures what clients feel: publishes numbered messages through each node into small queues of its own, and consumes
-/// them. The monitor contains no AMQP client, so its caller provides the probe.
+/// Measures outages as clients experience them. It publishes numbered messages through each node into small queues of
+/// its own, and consumes them. The monitor has no AMQP client, so its caller provides the probe.
 package protocol ConfirmProbing: Sendable {
     /// Runs until the task is cancelled, and then deletes its queues. The last report says that it has ended.
     ///
     /// - Parameters:
-    ///   - name: The vhost of the queues, and the beginning of their names.
+    ///   - name: The vhost of the queues, and the prefix of their names.
     ///   - origin: Time 0 of the reports.
     func run(_ name: QueueID, origin: ContinuousClock.Instant, report: @escaping @Sendable (ProbeReading) -> Void) async
 }
 
 /// What a probe has measured. Times are milliseconds.
 package struct ProbeReading: Hashable, Sendable, Codable {
-    /// The names of all probes begin so.
+    /// The prefix of the names of all probes.
     package static let prefix = "warren.probe."
     /// The time between two messages from one node to one queue.
     package static let interval = Duration.milliseconds(100)
@@ -22,9 +22,9 @@ package struct ProbeReading: Hashable, Sendable, Codable {
 
     /// The time from one confirm to the next, if that is longer than three times the ``interval``.
     package struct Outage: Hashable, Sendable, Codable {
-        /// The last confirm before.
+        /// The time of the last confirm before the outage.
         package var from: Double
-        /// The first confirm after; nil while none has come.
+        /// The time of the first confirm after the outage; nil while it lasts.
         package var to: Double?
 
         package init(from: Double, to: Double? = nil) {
@@ -35,10 +35,10 @@ package struct ProbeReading: Hashable, Sendable, Codable {
 
     /// A node through which the probe publishes, or one of its queues.
     package struct Line: Hashable, Sendable, Codable {
-        /// The name of the queue or the node. Of a node whose name is not known, the AMQP address.
+        /// The name of the queue or the node. If a node's name is not known, this is its AMQP address.
         package var name: String
-        /// Oldest first. For a node, when one of the queues gave no confirm through it. For a queue, when it gave none
-        /// through any node.
+        /// The outages, oldest first. A node has one when any queue gives no confirm through it. A queue has one when
+        /// it gives no confirm through any node.
         package var outages: [Outage]
         /// Why the probe has no connection to a node.
         package var trouble: String?
@@ -50,7 +50,7 @@ package struct ProbeReading: Hashable, Sendable, Codable {
         }
     }
 
-    /// The vhost of the queues, and the beginning of their names.
+    /// The vhost of the queues, and the prefix of their names.
     package var name: QueueID
     /// When it began to publish.
     package var start: Double
@@ -64,11 +64,11 @@ package struct ProbeReading: Hashable, Sendable, Codable {
     package var confirmed = 0
     /// Confirmed messages that have not arrived, although every node has worked for ten seconds since.
     package var lost = 0
-    /// Confirmed messages that are overdue, but may still come: a node that is away may hold them.
+    /// Confirmed messages that are overdue but may still arrive, because an unavailable node may hold them.
     package var awaited = 0
     /// Deliveries of a message that was delivered before.
     package var duplicated = 0
-    /// Whether the probe publishes no more.
+    /// Whether the probe has stopped publishing.
     package var hasEnded = false
     /// Why it could not begin, or could not delete its queues.
     package var failure: String?

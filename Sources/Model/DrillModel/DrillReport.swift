@@ -4,7 +4,7 @@ package struct DrillReport: Hashable, Sendable, Codable {
     package enum Verdict: String, CaseIterable, Comparable, Sendable, Codable {
         /// The experiment is not possible here.
         case skipped
-        /// The experiment only measures: no figure would break a promise.
+        /// The experiment only takes measurements, so it cannot pass or fail.
         case measured
         /// The broker did what the claim says.
         case holds
@@ -70,16 +70,16 @@ package struct DrillReport: Hashable, Sendable, Codable {
     package var checks: [Check] = []
     /// What went wrong outside the experiments, such as a queue that could not be deleted.
     package var problems: [String] = []
-    /// How long it has taken.
+    /// How long it has taken so far, in seconds.
     package var seconds = 0.0
     /// The worst verdict of its experiments; nil while it runs.
     package private(set) var verdict: Verdict?
 
-    /// The report of a drill that begins.
+    /// Creates the report of a drill that has not run any experiment yet.
     package init(_ drill: Drill) { self.drill = drill }
 
-    /// Gives the verdict. With a problem it is at best ``Verdict/unfinished``, and it does not hold if its main
-    /// experiment was skipped.
+    /// Sets the verdict. If there was a problem, it is at best ``Verdict/unfinished``. If the main experiment was
+    /// skipped, it cannot be ``Verdict/holds``.
     package mutating func finish() {
         verdict = (checks.map { $0.verdict ?? .unfinished } + [problems.isEmpty ? .skipped : .unfinished]).max()
         if verdict == .holds, checks.contains(where: { $0.isMain && $0.verdict == .skipped }) { verdict = .skipped }

@@ -15,7 +15,7 @@
     /// Moves a value to the heap.
     @inlinable package init(wrappedValue: Value) { box = Box(wrappedValue) }
 
-    /// A change does not reach earlier copies.
+    /// The stored value. Changing it does not affect earlier copies.
     @inlinable package var wrappedValue: Value {
         _read { yield box.value }
         _modify {

@@ -25,7 +25,7 @@ extension FieldValue {
         }
     }
 
-    /// The value for a person. It may contain control characters.
+    /// The value for display. It may contain control characters.
     package var words: String {
         switch self {
         case .boolean(let flag): "\(flag)"
@@ -46,11 +46,14 @@ extension FieldValue {
     /// The bytes of a string; nil for any other type.
     var bytes: [UInt8]? { if case .bytes(let bytes) = self { bytes } else { nil } }
 
-    /// The value as seconds since 1970; nil if it is none. Some clients send milliseconds, which would be after the year
-    /// 5000.
+    /// A plausible timestamp is less than this many seconds since 1970, which is after the year 5000. Some clients send
+    /// milliseconds instead.
+    private static let maxPlausibleSeconds = 100_000_000_000
+
+    /// The value as seconds since 1970; nil if it is not a plausible time.
     package var seconds: Int? {
         let number = if case .timestamp(let number) = self { Int(clamping: number) } else { integer.map(Int.init) }
-        return number.flatMap { (0..<100_000_000_000).contains($0) ? $0 : nil }
+        return number.flatMap { (0..<Self.maxPlausibleSeconds).contains($0) ? $0 : nil }
     }
 
     fileprivate init(_ json: JSONValue) {

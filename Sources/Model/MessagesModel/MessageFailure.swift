@@ -18,7 +18,7 @@ package struct MessageFailure: Hashable, Sendable {
 
     /// One of ``MessageSelection/reasons``.
     package var reason: String?
-    /// Never empty. There are several if several frameworks have left their headers.
+    /// Where it failed. There is at least one origin, and more if several frameworks have left their headers.
     package var origins: [Origin]
     /// The exchange through which it had reached its origin; nil if that was not recorded.
     package var exchange: String?
@@ -34,13 +34,13 @@ package struct MessageFailure: Hashable, Sendable {
 }
 
 extension ReadMessage {
-    /// Nil if the message shows no failure. Otherwise the first of these that it has:
+    /// Where and why the message failed; nil if it shows no failure. The first of these that it has is used:
     ///
     /// 1. The latest death in which a consumer failed: a rejection, or the delivery limit.
     /// 2. The origin that a framework has noted. Any publisher can write that.
     /// 3. The latest death.
     ///
-    /// To expire in a framework's delay queue is no failure.
+    /// Expiring in a framework's delay queue is not a failure.
     package var failure: MessageFailure? {
         let deaths = deaths.filter { death in death.queue.map { !Self.isEndOfDelay(death.reason, in: $0) } == true }
         if let death = deaths.first(where: { $0.reason == "rejected" || $0.reason == "delivery_limit" }) {
@@ -86,8 +86,8 @@ extension ReadMessage {
             reason: death.reason, origins: [.queue(queue)], exchange: death.exchange, keys: death.keys)
     }
 
-    /// The queue itself, or the one for which it holds scheduled tasks. Any application may end a name as a framework does, so
-    /// the body must be that framework's too.
+    /// The queue itself, or the one for which it holds scheduled tasks. Any application may use the same suffix as a
+    /// framework, so the body must come from that framework too.
     private func workQueue(for queue: String) -> String {
         let isOfFramework = FrameworkProfile.all.compactMap(\.bodyPrefix).contains { body.starts(with: $0.utf8) }
         return isOfFramework ? FrameworkProfile.workQueue(ofSchedulingQueue: queue) ?? queue : queue
@@ -124,7 +124,7 @@ extension ReadMessage {
         case .header(let name)?: return properties.headers?[name]?.text
         case .json(let keys)?:
             guard let prefix = profile?.bodyPrefix, body.starts(with: prefix.utf8) else { return nil }
-            // A body that is cut or is no JSON has no such field.
+            // A body that is truncated or is not JSON has no such field.
             let document = try? JSONDecoder().decode(JSONValue.self, from: Data(body))
             return keys.reduce(document) { value, key in
                 if case .object(let fields)? = value { fields[key] } else { nil }

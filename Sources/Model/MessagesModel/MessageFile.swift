@@ -6,7 +6,6 @@ package struct MessageFileError: Error, Hashable, CustomStringConvertible {
     /// A sentence without its full stop.
     package let description: String
 
-    /// An error with these words.
     package init(_ description: String) { self.description = description }
 
     /// The error of the last system call.
@@ -15,14 +14,19 @@ package struct MessageFileError: Error, Hashable, CustomStringConvertible {
     }
 }
 
+private let newline = UInt8(ascii: "\n")
+
 /// Reads a file of ``SavedMessage`` lines from its beginning. Used by one thread at a time.
 package final class MessageFileReader: @unchecked Sendable {
-    /// The largest body that RabbitMQ can be set to take, 512 MiB, fits even as Base64.
+    /// The limit of a line, in bytes. It fits the largest body that RabbitMQ can be set to accept, 512 MiB, even as
+    /// Base64.
     private static let maxLineLength = 768 << 20
+    private static let readChunkBytes = 1 << 18
+    private static let checksumChunkBytes = 1 << 20
 
     /// The number of the line that was read last, from 1.
     package private(set) var line = 0
-    /// Differs from that of any other file, and of this one after a change.
+    /// Identifies this state of this file. It differs for any other file, and after a change.
     package let identity: String
     /// The size of the file when it was opened, and how much of it was read, in bytes.
     package let size: Int
@@ -34,6 +38,7 @@ package final class MessageFileReader: @unchecked Sendable {
     private var start = 0
 
     /// Opens the file.
+    /// - Throws: If it cannot be read, or is not a regular file.
     package init(path: String) throws(MessageFileError) {
         self.path = path
         descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
@@ -55,14 +60,14 @@ package final class MessageFileReader: @unchecked Sendable {
 
     /// The checksum of the whole lines within the first `limit` bytes. The reader keeps its position.
     func checksum(upTo limit: Int) throws(MessageFileError) -> Checksum {
-        var chunk = [UInt8](repeating: 0, count: 1 << 20)
+        var chunk = [UInt8](repeating: 0, count: Self.checksumChunkBytes)
         var all = Checksum()
         var wholeLines = Checksum()
         while all.bytes < limit {
             let count = pread(descriptor, &chunk, min(chunk.count, limit - all.bytes), off_t(all.bytes))
             guard count >= 0 else { throw MessageFileError(cannot: "read", path) }
             if count == 0 { break }
-            if let end = chunk[..<count].lastIndex(of: UInt8(ascii: "\n")) {
+            if let end = chunk[..<count].lastIndex(of: newline) {
                 wholeLines = Checksum(bytes: all.bytes + end + 1, crc: crc32(all.crc, chunk, UInt32(end + 1)))
             }
             all = Checksum(bytes: all.bytes + count, crc: crc32(all.crc, chunk, UInt32(count)))
@@ -70,7 +75,8 @@ package final class MessageFileReader: @unchecked Sendable {
         return wholeLines
     }
 
-    /// Passes over the lines before this one.
+    /// Skips the lines before line number `first`.
+    /// - Throws: If the file has fewer lines, or cannot be read.
     package func skip(to first: Int) throws(MessageFileError) {
         while line + 1 < first {
             guard try nextLine() != nil else { throw MessageFileError("\(path) has only \(line) lines") }
@@ -98,12 +104,13 @@ package final class MessageFileReader: @unchecked Sendable {
         while true {
             let text: Data? = buffer.withUnsafeBytes { bytes in
                 guard let base = bytes.baseAddress.map({ $0 + start }),
-                    let end = memchr(base + searched, 10, bytes.count - start - searched)
+                    let end = memchr(base + searched, Int32(newline), bytes.count - start - searched)
                 else { return nil }
                 return Data(bytes: base, count: UnsafeRawPointer(end) - base)
             }
             if let text {
-                (start, line) = (start + text.count + 1, line + 1)
+                start += text.count + 1
+                line += 1
                 return (text, true)
             }
             searched = buffer.count - start
@@ -113,8 +120,10 @@ package final class MessageFileReader: @unchecked Sendable {
             guard try fill() else { break }
         }
         guard !buffer.isEmpty else { return nil }
-        defer { (buffer, line) = ([], line + 1) }
-        return (Data(buffer), false)
+        let rest = Data(buffer)
+        buffer = []
+        line += 1
+        return (rest, false)
     }
 
     /// Drops the lines that were read, and reads more. Returns false at the end of the file.
@@ -122,8 +131,8 @@ package final class MessageFileReader: @unchecked Sendable {
         buffer.removeFirst(start)
         start = 0
         var count = 0
-        buffer += [UInt8](unsafeUninitializedCapacity: 1 << 18) { bytes, filled in
-            count = read(descriptor, bytes.baseAddress, 1 << 18)
+        buffer += [UInt8](unsafeUninitializedCapacity: Self.readChunkBytes) { bytes, filled in
+            count = read(descriptor, bytes.baseAddress, Self.readChunkBytes)
             filled = max(0, count)
         }
         guard count >= 0 else { throw MessageFileError(cannot: "read", path) }
@@ -134,6 +143,9 @@ package final class MessageFileReader: @unchecked Sendable {
 
 /// Adds ``SavedMessage`` lines to a file of mode 0600. Used by one thread at a time.
 package final class MessageFileWriter: @unchecked Sendable {
+    /// How many bytes are copied at a time from one file to another.
+    private static let copyChunkBytes = 16 << 20
+
     /// The file that it appends to.
     package let path: String
     private var descriptor: Int32
@@ -142,8 +154,8 @@ package final class MessageFileWriter: @unchecked Sendable {
     private var size: off_t = 0
     private var isNew = false
 
-    /// Creates the file. With `mayExist`, a file of saved messages is continued.
-    /// - Throws: If the file is another one, or if another save writes to it.
+    /// Creates the file. With `mayExist`, an existing file of saved messages is appended to.
+    /// - Throws: If the file has other contents, if another save is writing to it, or if it cannot be written.
     package init(path: String, mayExist: Bool) throws(MessageFileError) {
         self.path = path
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
@@ -176,28 +188,28 @@ package final class MessageFileWriter: @unchecked Sendable {
 
     deinit { close() }
 
-    /// Lets another save write to the file. A new file that has got no message is removed again.
+    /// Releases the file for other saves. A new file to which no message was written is removed again.
     package func close() {
         if descriptor >= 0, isNew, size == 0 { unlink(path) }
         Foundation.close(descriptor)
         descriptor = -1
     }
 
-    /// Checks a file that exists. A save that was killed may have left a part of a line, whose message has not left its
-    /// queue.
+    /// Checks an existing file, and removes a partial last line. A save that was killed may have left one, and its
+    /// message is still in its queue.
     private func repair() throws(MessageFileError) {
         let reader = try MessageFileReader(path: path)
         size = lseek(descriptor, 0, SEEK_END)
         var start = size
         var last = Data()
-        while start > 0, !last.contains(10) {
+        while start > 0, !last.contains(newline) {
             let count = Int(min(start, off_t(max(4_096, last.count))))
             var bytes = [UInt8](repeating: 0, count: count)
             start -= off_t(count)
             guard pread(descriptor, &bytes, count, start) == count else { throw MessageFileError(cannot: "read", path) }
             last = bytes + last
         }
-        let rest = Data(last.split(separator: 10, omittingEmptySubsequences: false).last ?? Data())
+        let rest = Data(last.split(separator: newline, omittingEmptySubsequences: false).last ?? Data())
         let isCut =
             rest.starts(with: #"{"body"#.utf8.prefix(rest.count))
             && (try? JSONSerialization.jsonObject(with: rest)) == nil
@@ -205,20 +217,21 @@ package final class MessageFileWriter: @unchecked Sendable {
             do { _ = try reader.next() } catch { throw MessageFileError("\(path) has other contents; use a new name") }
         }
         if rest.isEmpty { return }
-        guard isCut else { return try write(Data([10])) }
+        guard isCut else { return try write(Data([newline])) }
         size -= off_t(rest.count)
         guard ftruncate(descriptor, size) == 0 else { throw MessageFileError(cannot: "write", path) }
     }
 
-    /// Returns once the messages are on the disk.
-    /// - Throws: If they are not, or if the file was removed, replaced or shortened. It then ends with the lines from before.
+    /// Appends messages, and returns once they are on the disk.
+    /// - Throws: If they cannot be written, or if the file was removed, replaced or shortened. The file then ends with
+    ///   the lines that it had before.
     package func append(_ messages: [SavedMessage]) throws(MessageFileError) {
         var lines = Data()
         for message in messages {
             do { lines += try message.line(encoder) } catch {
                 throw MessageFileError("a message has properties that cannot be read")
             }
-            lines.append(10)
+            lines.append(newline)
         }
         try write(lines)
     }
@@ -234,7 +247,7 @@ package final class MessageFileWriter: @unchecked Sendable {
         }
         guard done == bytes.count, fsync(descriptor) == 0 else {
             let failure = MessageFileError(cannot: "write", path)
-            // If this fails too, the next save removes the part of a line.
+            // If this fails too, the next save removes the partial line.
             _ = ftruncate(descriptor, size)
             throw failure
         }
@@ -242,7 +255,8 @@ package final class MessageFileWriter: @unchecked Sendable {
         size += off_t(done)
     }
 
-    /// Writing to a file that was removed succeeds, and its contents vanish when it is closed.
+    /// Checks that the file is still in place. Writing to a removed file succeeds, but its contents vanish when it is
+    /// closed.
     private func check(size expected: off_t) throws(MessageFileError) {
         var opened = stat()
         var named = stat()
@@ -266,7 +280,7 @@ package final class MessageFileWriter: @unchecked Sendable {
 
     private func copy(to other: MessageFileWriter) throws(MessageFileError) {
         while other.size < size {
-            var bytes = [UInt8](repeating: 0, count: Int(min(size - other.size, 16 << 20)))
+            var bytes = [UInt8](repeating: 0, count: Int(min(size - other.size, off_t(Self.copyChunkBytes))))
             guard pread(descriptor, &bytes, bytes.count, other.size) == bytes.count else {
                 throw MessageFileError(cannot: "read", path)
             }
@@ -286,8 +300,8 @@ package final class MessageFileWriter: @unchecked Sendable {
         defer { unlink(rest.path) }
         var batch = Data()
         while let (text, _) = try reader.nextLine() {
-            if positions.contains(reader.line - 1) { batch += text + [10] }
-            if batch.count > 16 << 20 { try rest.write(exchange(&batch, with: Data())) }
+            if positions.contains(reader.line - 1) { batch += text + [newline] }
+            if batch.count > Self.copyChunkBytes { try rest.write(exchange(&batch, with: Data())) }
         }
         try rest.write(batch)
         guard rename(rest.path, path) == 0 else { throw MessageFileError(cannot: "write", path) }
@@ -295,7 +309,8 @@ package final class MessageFileWriter: @unchecked Sendable {
 }
 
 extension FileManager {
-    /// If this fails, so does the opening of a file in the directory, and that says why.
+    /// Creates a directory with mode 0700. An error is ignored, because opening a file in the directory then fails and
+    /// reports the reason.
     package func createPrivateDirectory(_ path: String) {
         try? createDirectory(atPath: path, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
     }

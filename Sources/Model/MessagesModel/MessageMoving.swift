@@ -26,13 +26,13 @@ package struct MoveOrder: Hashable, Sendable {
         case nowhere
     }
 
-    /// The queue that they are taken from, or were once. The target is in its vhost.
+    /// The queue that the messages are taken from, or were originally in. The target is in the same vhost.
     package var from: QueueID
     /// Where they are now.
     package var source: Source
     /// Where they go.
     package var target: Target
-    /// Most messages to move; ``all`` moves until the queue is empty.
+    /// The maximum number of messages to move; ``all`` moves until the queue is empty.
     package var count: Int
     /// Whether to copy the messages instead of moving them.
     package var keeps: Bool
@@ -42,9 +42,11 @@ package struct MoveOrder: Hashable, Sendable {
     package var body: [UInt8]?
     /// The directory for a copy of the messages that the broker could drop because of this order; nil to keep no copy.
     package var safetyCopies: String?
-    /// Whether messages that show they were published over another protocol go even if the plan did not foresee them.
+    /// Whether to move messages that were visibly published over another protocol, even if the plan did not warn of
+    /// that.
     package var allowsConversion = false
-    /// For held messages: how many more are then taken from their queue, with the same target and selection.
+    /// When the listed messages are held, how many more to take from their queue afterwards, with the same target and
+    /// selection.
     package var remainder = 0
 
     /// For listed messages: whether the user has seen where they go. If not, they are treated like unread ones.
@@ -54,7 +56,7 @@ package struct MoveOrder: Hashable, Sendable {
     /// Whether a conversion may give messages another exchange or key, even if their retries then miss the queue.
     package var allowsReaddressing = false
 
-    /// An order; without a selection it moves every message.
+    /// Creates an order. Without a selection it moves every message.
     package init(
         from: QueueID, source: Source = .queue, to target: Target, count: Int = all, keeps: Bool = false,
         selection: MessageSelection = MessageSelection(), body: [UInt8]? = nil
@@ -85,29 +87,33 @@ package struct MoveOrder: Hashable, Sendable {
     /// No limit: a move takes the messages that are ready when it begins.
     package static let all = Int(Int32.max)
 
-    /// Most messages that are published but not yet acknowledged in their queue. If the moving process is killed, up to
-    /// this many may exist at both places.
+    /// The maximum number of messages that are published but not yet acknowledged in their queue. If the moving process
+    /// is killed, up to this many may exist in both places.
     package static let window = 1_000
 
     /// Whether some messages are held unacknowledged and requeued at the end, which changes their order.
-    package var holdsMessages: Bool { source == .queue && (keeps || !selection.isEmpty) }
+    package var holdsMessages: Bool {
+        guard source == .queue else { return false }
+        return keeps || !selection.isEmpty
+    }
 
     /// The messages of a ``Source/listed(_:)``; empty for any other source.
     package var listed: [ReadMessage] { if case .listed(let messages) = source { messages } else { [] } }
 
-    /// This order for messages of its queue that are held, while `waiting` more were left unread.
+    /// Applies this order to messages that are already held. `waiting` is the number of unread messages in their queue.
     package func listing(_ held: [ReadMessage], waiting: Int) -> MoveOrder {
         var order = self
         let chosen = Array(held.filter(selection.matches).prefix(count))
-        (order.source, order.remainder) = (.listed(chosen), keeps ? 0 : min(waiting, count - chosen.count))
+        order.source = .listed(chosen)
+        order.remainder = keeps ? 0 : min(waiting, count - chosen.count)
         order.count = chosen.count + order.remainder
         return order
     }
 
     /// The order that reads the messages for ``listing(_:waiting:)``.
     package var look: MoveOrder {
-        let most = HoldStatus.maxMessages
-        return .look(at: from, count: selection.isEmpty ? min(count, most) : most, safetyCopies: safetyCopies)
+        let limit = HoldStatus.maxMessages
+        return .look(at: from, count: selection.isEmpty ? min(count, limit) : limit, safetyCopies: safetyCopies)
     }
 
     /// Whether it only reads messages and puts them back.
@@ -131,16 +137,15 @@ package struct MoveOrder: Hashable, Sendable {
 /// A file of saved messages, and where in it a restore begins.
 package struct RestoreFile: Hashable, Sendable {
     package var path: String
-    /// The first line to restore, from 1; nil goes on where the same restore has stopped, or else begins at line 1.
+    /// The first line to restore, from 1. Nil resumes where the same restore has stopped, or else begins at line 1.
     package var firstLine: Int?
-    /// The folder in which a restore notes how far it has come.
+    /// The directory in which a restore records its progress.
     package var notes: String
-    /// The restore stops at a message that was saved from another virtual host; nil takes any.
+    /// The restore stops at a message that was saved from another virtual host; nil accepts any.
     package var savedVhost: String?
-    /// The restore stops at a message that was saved from another queue; nil takes any.
+    /// The restore stops at a message that was saved from another queue; nil accepts any.
     package var savedQueue: String?
 
-    /// A restore of the whole file, or of its rest.
     package init(
         path: String, firstLine: Int? = nil, notes: String, savedVhost: String? = nil, savedQueue: String? = nil
     ) {
@@ -154,23 +159,22 @@ package struct RestoreFile: Hashable, Sendable {
 
 /// Messages that the broker could drop because of an order, and that are not known to have survived.
 package struct MessagesAtRisk: Hashable, Sendable {
-    /// May be 0 if there is only a ``problem`` to report.
+    /// The number of messages. It may be 0 if there is only a ``problem`` to report.
     package var count: Int
     /// The safety copy that has them; nil if none was kept.
     package var path: String?
     /// Whether some were put back into their queue, and may be gone already. The others wait at the target.
     package var wereReturned: Bool
-    /// Why the copy could not be written, or not be cleared of the messages that have survived.
+    /// Why the copy could not be written, or why the messages that survived could not be removed from it.
     package var problem: String?
 
-    /// Without a ``problem``.
     package init(count: Int, path: String?, wereReturned: Bool) {
         self.count = count
         self.path = path
         self.wereReturned = wereReturned
     }
 
-    /// For the result of an order.
+    /// The text for the result of an order.
     package var clause: String {
         let fate = wereReturned ? "may have been dropped" : "may still be dropped at the target"
         let copy = path.map { ": there is a copy in \($0)" } ?? (problem == nil ? ", and no copy was kept" : "")
@@ -181,7 +185,7 @@ package struct MessagesAtRisk: Hashable, Sendable {
     }
 }
 
-/// How far a move has come, or how it ended.
+/// The progress of a move, or its result.
 package struct MoveTally: Hashable, Sendable {
     /// Messages that the broker has confirmed at their new place, and that are gone from the old one unless kept.
     package var moved = 0
@@ -197,7 +201,7 @@ package struct MoveTally: Hashable, Sendable {
     package var atRisk: [MessagesAtRisk] = []
     /// Whether a shovel of the broker moves the messages: its count is seconds old.
     package var isEstimate = false
-    /// Messages that were not looked at, because no more may be held.
+    /// Messages that were not looked at, because the limit of held messages was reached.
     package var beyondLimit = 0
     /// The other consumers that the queue had when the move began.
     package var consumers = 0
@@ -208,24 +212,26 @@ package struct MoveTally: Hashable, Sendable {
     package var caveats = MoveCaveats()
     /// The line at which a restore began.
     package var firstLine: Int?
-    /// The line at which a restore must go on; nil at the end of its file, and at a line that ``problem`` names.
+    /// The line at which a restore must resume; nil at the end of its file, and at a line that ``problem`` names.
     package var nextLine: Int?
     /// Why the move waits; nil while it does not.
     package var waitsFor: String?
     /// Why the move ended too early; nil if nothing went wrong.
     package var problem: String?
 
-    /// Nothing so far.
     package init() {}
 
-    /// This tally and that of a move that went on where this one ended.
+    /// Combines this tally with that of a move that continued where this one ended.
     package func followed(by next: MoveTally) -> MoveTally {
         var sum = next
-        (sum.moved, sum.seen, sum.unsure) = (moved + next.moved, seen + next.seen, unsure + next.unsure)
+        sum.moved += moved
+        sum.seen += seen
+        sum.unsure += unsure
         sum.caveats.add(caveats)
         sum.staying.merge(staying, uniquingKeysWith: +)
         sum.destinations.merge(destinations, uniquingKeysWith: +)
-        (sum.atRisk, sum.gone) = (atRisk + next.atRisk, gone.union(next.gone))
+        sum.atRisk = atRisk + next.atRisk
+        sum.gone.formUnion(gone)
         return sum
     }
 }
@@ -235,8 +241,8 @@ package protocol MessageMoving: Sendable {
     /// Moves the messages that are ready, until the ordered count is reached or the task is cancelled. No message is
     /// lost, however the move ends, unless ``MoveTally/atRisk`` says so. `report` is called with the progress now and then.
     ///
-    /// A move never deletes its source, and stops before a queue at its target is over a limit. It learns of both from
-    /// `endpoint` (``MovePlan``).
+    /// A move never deletes its source, and stops before a queue at its target exceeds a limit. It reads the settings
+    /// of both from `endpoint` (``MovePlan``).
     /// - Throws: If the move could not begin.
     func move(
         _ order: MoveOrder, at endpoint: any Inspecting, report: @escaping @Sendable (MoveTally) -> Void

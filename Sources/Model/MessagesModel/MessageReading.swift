@@ -3,7 +3,7 @@ package import WarrenManagementModel
 /// Shows messages without removing any: copies of those that pass an exchange, a stream's, or the first ones of a queue.
 package protocol MessageReading: Sendable {
     /// Begins to read, and returns when messages can arrive. A tail asks `endpoint` for the exchange's bindings.
-    /// - Throws: If the reading could not begin; nothing of it is left on the broker then.
+    /// - Throws: If reading could not begin. Nothing is left behind on the broker then.
     func begin(_ order: ReadOrder, at endpoint: any Inspecting) async throws(EndpointError) -> any MessageSource
 }
 
@@ -11,7 +11,7 @@ package protocol MessageReading: Sendable {
 package protocol MessageSource: Sendable {
     /// Returns the messages that have arrived, oldest first, without waiting. The broker sends more only as these are
     /// taken.
-    /// - Throws: Why the reading has ended, once no message is left to take.
+    /// - Throws: The reason why reading has ended, once all remaining messages have been returned.
     func dequeue(atMost count: Int) throws(EndpointError) -> [ReadMessage]
 
     /// The state of a tail; nil for any other reading.
@@ -28,7 +28,6 @@ package protocol MessageSource: Sendable {
 }
 
 extension MessageSource {
-
     package var tail: TailStatus? { nil }
 
     package var hold: HoldStatus? { nil }
@@ -36,6 +35,7 @@ extension MessageSource {
     package var search: SearchStatus? { nil }
 }
 
+/// What a ``MessageReading`` is asked to read.
 package enum ReadOrder: Hashable, Sendable {
     /// Copies of the messages that pass an exchange from now on.
     case tail(TailOrder)
@@ -68,7 +68,7 @@ package enum StreamStart: Hashable, Sendable {
     case offset(Int)
     /// At the messages that the broker stored from this time on, seconds since 1970.
     case time(Int)
-    /// The same, this many seconds before the reading begins.
+    /// Like ``time(_:)``, for this many seconds before reading begins.
     case ago(Int)
 }
 
@@ -80,10 +80,10 @@ package struct TailOrder: Hashable, Sendable {
     /// Whether the tail also gets messages that reach no queue. Then the broker counts them as routed, and no longer
     /// returns them to their publishers.
     package var takesUnroutable: Bool
-    /// Most messages that the broker sends in a second; within ``rates``.
+    /// The maximum number of messages that the broker sends per second; within ``rates``.
     package var rate: Int
 
-    /// An order; by default it changes the route of no message.
+    /// Creates an order. By default it does not change the route of any message.
     package init(exchange: ObjectID, key: String = "", takesUnroutable: Bool = false, rate: Int = 50) {
         self.exchange = exchange
         self.key = key
@@ -94,12 +94,14 @@ package struct TailOrder: Hashable, Sendable {
     /// The possible limits, messages per second.
     package static let rates = 1...200
 
-    /// How the names of the tails' temporary queues begin.
+    /// The prefix of the names of the tails' temporary queues.
     package static let queuePrefix = "warren.tail."
 
-    /// Most messages that wait in the temporary queue; the broker drops the oldest. The tail is at most five seconds
-    /// behind.
-    package var backlog: Int { rate * 5 }
+    /// How far a tail may fall behind, in seconds.
+    private static let maxLagSeconds = 5
+
+    /// The maximum number of messages in the temporary queue. Beyond that, the broker drops the oldest.
+    package var backlog: Int { rate * Self.maxLagSeconds }
 }
 
 /// What a running tail gets, and what it misses.
@@ -110,7 +112,7 @@ package struct TailStatus: Hashable, Sendable {
     package var waiting = 0
     /// The broker has dropped at least this many copies. The figure comes from statistics, so it is seconds behind.
     package var skipped = 0
-    /// Whether its queue was seen full, so that the broker drops copies even if its statistics do not count them.
+    /// Whether its queue was ever seen full. The broker then drops copies, even if its statistics do not count them.
     package var wasFull = false
 
     /// The status before the first message.
@@ -119,11 +121,11 @@ package struct TailStatus: Hashable, Sendable {
 
 /// What the reader of a queue holds. Those messages are unacknowledged, so no consumer gets them.
 package struct HoldStatus: Hashable, Sendable {
-    /// Most messages that are held at once, by a reader or by a move.
+    /// The maximum number of messages that a reader or a move holds at once.
     package static let maxMessages = 10_000
     /// Reading stops once the held bodies have this many bytes.
     package static let maxBytes = 64 << 20
-    /// How the tags of the consumers begin with which they are read.
+    /// The prefix of the tags of the consumers that hold messages.
     package static let tagPrefix = "warren.browser."
 
     /// Messages that are held now.
@@ -134,14 +136,14 @@ package struct HoldStatus: Hashable, Sendable {
     package var isReading = true
     /// See ``MovePlan/isHarmedByReturn``.
     package var isHarmedByReturn = false
-    /// Set when the reading is closed.
+    /// The messages that may have been dropped. It is set when the reading is closed.
     package var atRisk: MessagesAtRisk?
 
     /// The status before the first message.
     package init() {}
 }
 
-/// How far the search of a file has come.
+/// The progress of a search in a file.
 package struct SearchStatus: Hashable, Sendable {
     /// The messages that were looked at.
     package var searched = 0

@@ -9,7 +9,7 @@ package struct MessageSelection: Hashable, Sendable {
     private enum Condition: Hashable, Sendable {
         /// ``ReadMessage/value(named:)`` is this text.
         case value(String, String)
-        /// Seconds, by ``ReadMessage/since``. A message without a time meets neither.
+        /// An age in seconds, counted from ``ReadMessage/since``. A message without a time meets neither.
         case olderThan(Int), youngerThan(Int)
         /// The routing key, a text header or the body contains these bytes. The case of ASCII letters is ignored.
         case text([UInt8])
@@ -104,15 +104,22 @@ package struct MessageSelection: Hashable, Sendable {
         }
     }
 
-    private static func lowercased(_ byte: UInt8) -> UInt8 { byte &- 65 < 26 ? byte + 32 : byte }
+    private static func lowercased(_ byte: UInt8) -> UInt8 {
+        let isUppercase = byte &- UInt8(ascii: "A") < 26
+        return isUppercase ? byte | 0x20 : byte
+    }
 
     /// Searches bytes, because a body need not be text.
     private static func contains(_ wanted: [UInt8], in bytes: [UInt8]) -> Bool {
         var start = 0
         var matched = 0
         while matched < wanted.count, start + wanted.count <= bytes.count {
-            (start, matched) =
-                lowercased(bytes[start + matched]) == wanted[matched] ? (start, matched + 1) : (start + 1, 0)
+            if lowercased(bytes[start + matched]) == wanted[matched] {
+                matched += 1
+            } else {
+                start += 1
+                matched = 0
+            }
         }
         return matched == wanted.count
     }

@@ -20,7 +20,7 @@ package struct MoveCaveats: Hashable, Sendable {
     package mutating func count(_ placement: Placement, of order: MoveOrder) {
         if placement.lacksPermission { withoutPermission += 1 }
         if placement.losesRetryRoute { withoutRetryRoute += 1 }
-        // Any other order has announced these, while a conversion promises the same messages.
+        // Any other order announces these changes beforehand, but a conversion promises unchanged messages.
         guard order.conversionLeg != nil else { return }
         if placement.change == .key { withNewKey += 1 }
         if placement.deadLetters != .none { withNewDeadLetterRoute += 1 }
@@ -35,7 +35,7 @@ package struct MoveCaveats: Hashable, Sendable {
         lateSubscribers = both(lateSubscribers, other.lateSubscribers).map { $0.union($1) }
     }
 
-    /// For the result of an order.
+    /// The texts for the result of an order.
     var clauses: [String] {
         func list(_ names: Set<ExactName>) -> String { Figures.some(names.sorted().map(\.wrappedValue)) }
         let counts = [

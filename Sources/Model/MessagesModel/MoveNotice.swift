@@ -19,10 +19,13 @@ package struct MoveNotice: Hashable, Sendable {
     /// Whether a warning says that the target may drop messages.
     private(set) var warnsOfTarget = false
 
+    /// How many of the hazards behind a target exchange are reported. An exchange may lead to thousands of queues.
+    private static let maxExchangeHazards = 3
+
     /// The queues at the target that drop their oldest messages when they are full.
     private var droppingTargets: Set<ExactName> = []
 
-    /// Makes all sentences at once. It asks the broker nothing.
+    /// Composes all sentences from a plan, without any request to the broker.
     package init(_ plan: MovePlan) {
         let order = plan.order
         warnings = plan.restoreWarnings
@@ -52,7 +55,7 @@ package struct MoveNotice: Hashable, Sendable {
                 ?? "No copy is kept, so a message that is dropped is lost.")
     }
 
-    /// For sending back from a queue that ``MovePlan/isHarmedByReturn``.
+    /// The explanation for sending messages back from a queue for which ``MovePlan/isHarmedByReturn`` is true.
     package static let onlyQuestion =
         "There is no second question once the messages are read, because putting them back could drop them."
 
@@ -67,8 +70,13 @@ package struct MoveNotice: Hashable, Sendable {
         foreseesCopy = !losses.isEmpty
         for hazard in source.hazards(heldSince: since) {
             let fate =
-                !losses.contains(hazard)
-                ? "dead-lettered" : source.hasDeadLetterExchange ? "dead-lettered or dropped" : "dropped"
+                if !losses.contains(hazard) {
+                    "dead-lettered"
+                } else if source.hasDeadLetterExchange {
+                    "dead-lettered or dropped"
+                } else {
+                    "dropped"
+                }
             let sentence = hazard.sentence(whenHeldBy: source.queue.name, fate: fate)
             warnings.append(order.holdsMessages || !hazard.deadLetters ? sentence : Self.onFailure + sentence)
         }
@@ -127,7 +135,8 @@ package struct MoveNotice: Hashable, Sendable {
 
     private mutating func describeListed(_ plan: MovePlan) {
         var router = MoveRouter(plan)
-        var (counts, staying): ([ExactName: Int], [StayReason: Int]) = ([:], [:])
+        var counts: [ExactName: Int] = [:]
+        var staying: [StayReason: Int] = [:]
         var newExchange = 0
         var newKey = 0
         var redirected = 0
@@ -177,13 +186,14 @@ package struct MoveNotice: Hashable, Sendable {
         let order = plan.order
         if order.remainder > 0 {
             destinations.append("and up to \(order.remainder.grouped) more, not read yet, each to its own origin")
-            let care = order.safetyCopies.map { "are first saved to a copy in \($0)" } ?? "stay"
-            details.append("Unread messages that could be dropped at their origin \(care).")
+            let fate = order.safetyCopies.map { "are first saved to a copy in \($0)" } ?? "stay"
+            details.append("Unread messages that could be dropped at their origin \(fate).")
         }
         if case .exchange(let exchange) = order.target, let topology = plan.target {
             let queues = topology.route(from: exchange, keys: nil).queues.lazy
                 .filter { !$0.wrappedValue.hasPrefix(TailOrder.queuePrefix) }.compactMap(topology.behaviour(of:))
-            warn(of: queues.flatMap { queue in queue.losses().map { (queue.queue.name, $0) } }.prefix(3), order)
+            let losses = queues.flatMap { queue in queue.losses().map { (queue: queue.queue.name, hazard: $0) } }
+            warn(of: losses.prefix(Self.maxExchangeHazards), order)
             noteLimits(of: queues, plan)
             return details.append("Each message keeps its routing key. A message that reaches no queue stays.")
         }

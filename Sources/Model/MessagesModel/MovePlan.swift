@@ -2,7 +2,8 @@ import WarrenAMQP
 package import WarrenManagementModel
 package import WarrenTopology
 
-/// What an order will do to its messages, by the broker's state just before it. The dialog and the mover use the same plan.
+/// What an order will do to its messages, based on the broker's current state. The dialog and the mover use the same
+/// plan.
 package struct MovePlan: Sendable {
     /// What the user has asked for.
     package let order: MoveOrder
@@ -14,18 +15,18 @@ package struct MovePlan: Sendable {
     package private(set) var isAway = false
     /// The other protocols that the source's clients use, or that listed messages show.
     private(set) var protocols: Set<OtherProtocol> = []
-    /// Whether the source keeps a message that it has delivered for the first time, and gets back after a failure.
+    /// Whether the source keeps a message that is returned after its first delivery, because the move failed.
     private var survivesFirstReturn = true
-    /// What is known of the file of a restore.
+    /// The warnings about the file of a restore.
     private(set) var restoreWarnings: [String] = []
     /// Whether one of the first messages of that file can keep neither its routing key nor its dead-letter route.
     private(set) var restoresWithoutDeadLetterRoute = false
-    /// Whether one of them cannot keep the route of its retries.
+    /// Whether one of those first messages cannot keep the route of its retries.
     private(set) var restoresWithoutRetryRoute = false
     /// Whether a message that the target could drop must stay, because there is neither a copy nor a warning.
     private(set) var avoidsRisks = false
 
-    /// So many messages of a file are looked at before its restore.
+    /// How many messages of a file are checked before it is restored.
     private static let sampledLines = 200
 
     /// Reads the source and the target of an order. `other` is the target's broker and vhost, if these are not the source's.
@@ -104,7 +105,8 @@ package struct MovePlan: Sendable {
         if case .queue(let name) = order.target { target?.behaviour(of: name.exact) } else { nil }
     }
 
-    /// Whether putting a message back can take it out of its queue. Nothing is then read before the user's last answer.
+    /// Whether putting a message back can remove it from its queue. If so, nothing is read until the user has confirmed
+    /// the order.
     package var isHarmedByReturn: Bool { source?.hazards(heldSince: nil).isEmpty == false }
 
     /// The permission that is checked before the first message is read; nil if each message can wait for its own check.
@@ -129,7 +131,8 @@ package struct MovePlan: Sendable {
         return (try? MessageFileReader(path: file.path).next())?.queue == order.from
     }
 
-    /// What has been bound to some exchanges since this plan was read, and so may have got copies of its messages.
+    /// The queues that were bound to these exchanges after this plan was read, and so may have received copies of its
+    /// messages.
     /// - Throws: If the bindings cannot be read.
     package func lateSubscribers(of exchanges: Set<ExactName>, at endpoint: any Inspecting) async throws(EndpointError)
         -> Set<ExactName>
@@ -181,7 +184,8 @@ package struct MovePlan: Sendable {
         return targetQueue?.hasHazardsWhenAdded == true
     }
 
-    /// Otherwise only those messages must be decoded that have `expiration` or `CC`, or one of these texts in their properties.
+    /// Unless ``readsAllProperties`` is true, a message is decoded only if it has `expiration` or `CC`, or one of these
+    /// texts in its properties.
     package var notableTexts: [String] {
         OtherProtocol.markers.map(\.text) + ["CC-moved", MoveOrder.originalExchangeHeader]
             + (source?.deliveryLimit == nil ? [] : ["x-delivery-count", "x-acquired-count"])
@@ -190,7 +194,7 @@ package struct MovePlan: Sendable {
     /// How the source could lose a message that it has just delivered. With `isHeld` the message stays unacknowledged until
     /// the end; otherwise it is put back only if the move fails.
     package func losses(returning message: ReadMessage, isHeld: Bool) -> [Hazard] {
-        // The short way for most messages of a plain move.
+        // Fast path for most messages of a plain move.
         if !isHeld, survivesFirstReturn, message.counts == (0, 0) { return [] }
         return source?.losses(returning: message.facts, heldSince: isHeld ? message.receivedAt / 1_000 : nil) ?? []
     }
@@ -204,7 +208,8 @@ package struct MovePlan: Sendable {
     func losses(of message: ReadMessage, at placement: Placement) -> [Hazard] {
         guard placement.mayLose || message.properties.expiration != nil else { return [] }
         var facts = message.facts
-        // Its own TTL would have ended it in the source too, and sooner, unless the source keeps its dead letter.
+        // Its own TTL would have expired it in the source too, and sooner. That is a new loss only if the source keeps
+        // its dead letter.
         if facts.ttl != nil, source?.keepsDeadLetter(of: facts) != true { facts.ttl = nil }
         facts.keys = placement.keys
         if order.target == .origin { facts.deadLetteredBy = [] }

@@ -45,7 +45,7 @@ package struct Placement: Sendable {
     package var change = Change.none
     /// Where its dead letter would go, compared with its old keys.
     var deadLetters = VhostTopology.DeadLetterChange.none
-    /// What the user must be allowed to do; nil for a file, and where checking that could have an effect.
+    /// The permission that publishing requires; nil for a file, and where checking it could have a side effect.
     package var permission: WritePermission?
     /// Whether it would have kept its exchange, had the user been allowed to write to that.
     package var lacksPermission = false
@@ -56,7 +56,7 @@ package struct Placement: Sendable {
     package private(set) var queues: [QueueBehaviour] = []
     /// Those of them that can be full.
     package private(set) var limits: [(queue: QueueInfo, capacity: QueueBehaviour.Capacity)] = []
-    /// Whether one of them may lose a message. If not, the properties of a message need not be looked at.
+    /// Whether any of those queues may lose a message. If not, the properties of a message need not be decoded.
     package private(set) var mayLose = false
 
     var keys: [RoutingKey] { [key] + blindCopies }
@@ -68,9 +68,9 @@ package struct Placement: Sendable {
     }
 }
 
-/// Decides for each message of a move whether it goes, and how it is addressed.
+/// Decides whether each message of a move is published, and how it is addressed.
 ///
-/// A message that goes to a queue keeps its routing key and reaches only that queue. The first way that is safe is taken:
+/// A message that goes to a queue keeps its routing key and reaches only that queue. The first safe way is used:
 ///
 /// 1. Its original exchange, if that provably leads to nothing else.
 /// 2. The default exchange, with the queue's name in `BCC`. The key must not name another queue, and the extra key must
@@ -78,7 +78,7 @@ package struct Placement: Sendable {
 /// 3. The default exchange, with the queue's name as the key. The message stays if its dead letter would then be dropped,
 ///    unless the user was warned of that.
 ///
-/// A way is left out once the broker has refused the permission for it.
+/// A way is skipped once the broker has refused the permission for it.
 package struct MoveRouter: Sendable {
     /// Whether a message is published, and how, or why not.
     package enum Decision: Sendable {
@@ -94,6 +94,7 @@ package struct MoveRouter: Sendable {
         var keys: [RoutingKey]
     }
 
+    /// The cache of decisions is cleared when it has this many entries.
     private static let maxRemembered = 1_000
 
     /// The order, and what was read of its source and its target.
@@ -101,10 +102,10 @@ package struct MoveRouter: Sendable {
     private var remembered: [Address: Decision] = [:]
     private var missingPermissions: Set<WritePermission> = []
 
-    /// One router serves one move, because it remembers its decisions.
+    /// Creates a router. Use one for each move, because it caches its decisions.
     package init(_ plan: MovePlan) { self.plan = plan }
 
-    /// Later decisions avoid these exchanges and keys.
+    /// Records permissions that the user lacks, so that later decisions avoid those exchanges and keys.
     package mutating func avoid(_ missing: Set<WritePermission>) {
         guard !missing.isEmpty else { return }
         missingPermissions.formUnion(missing)
@@ -121,11 +122,12 @@ package struct MoveRouter: Sendable {
         return WritePermission(exchange: placement.exchange, key: isTopic ? placement.key : nil)
     }
 
-    /// Messages with the same address get the same route. Selection and risks are checked for each.
+    /// Decides what happens to one message. Messages with the same address get the same route, but the selection and
+    /// the risks are checked for each.
     package mutating func decide(_ message: ReadMessage) -> Decision {
         let decision = route(message)
         guard plan.avoidsRisks, case .goes(let placement) = decision else { return decision }
-        // A risk at the target is better than a loss on the way back.
+        // A risk at the target is better than losing the message by returning it to the source.
         guard plan.losses(returning: message, isHeld: false).isEmpty else { return decision }
         return plan.losses(adding: message, at: placement).isEmpty ? decision : .stays(.unannouncedRisk)
     }
@@ -162,18 +164,18 @@ package struct MoveRouter: Sendable {
         return decision
     }
 
-    /// The queue of a tail drops its copies, so it does not count as a place.
+    /// The queue of a tail drops its copies, so it does not count as a destination.
     private func isTail(_ queue: ExactName) -> Bool { queue.wrappedValue.hasPrefix(TailOrder.queuePrefix) }
 
     private func place(_ key: RoutingKey, into exchange: String, _ topology: VhostTopology) -> Decision {
         let route = topology.route(from: exchange, keys: [key])
         // The broker returns a message that reaches no queue, but not one that reaches only a tail.
-        let needsProof = route.queues.contains(where: isTail)
-        guard needsProof ? !route.certainQueues.allSatisfy(isTail) : !route.queues.isEmpty || !route.isComplete else {
-            return .stays(.unroutable)
-        }
+        let reachesTail = route.queues.contains(where: isTail)
+        let mayReachQueue = !route.queues.isEmpty || !route.isComplete
+        let isRoutable = reachesTail ? !route.certainQueues.allSatisfy(isTail) : mayReachQueue
+        guard isRoutable else { return .stays(.unroutable) }
         var placement = Placement(exchange: exchange, key: key)
-        // The exchange of a plugin may keep a message that it has only routed.
+        // A plugin's exchange may store a message even if the permission check only routes it.
         if !route.passesPlugin { placement.permission = permission(for: placement, topology) }
         guard isPermitted(placement) else { return .stays(.notPermitted) }
         placement.reach(route.queues.filter { !isTail($0) }.compactMap(topology.behaviour(of:)), plan)
@@ -234,7 +236,8 @@ package struct MoveRouter: Sendable {
         let byName = Array(name.wrappedValue.utf8)
         let key = address.keys.first
         let more = Array(address.keys.dropFirst())
-        let viaDefault: Placement.Change = address.exchange ?? "" == "" ? .none : .exchange
+        let hadDefaultExchange = (address.exchange ?? "") == ""
+        let viaDefault: Placement.Change = hadDefaultExchange ? .none : .exchange
         var ways: [Placement] = []
         if let key, let exchange = address.exchange?.wrappedValue, !exchange.isOfConversion,
             onlyQueue(reachedBy: address.exchange, address.keys, topology) == name,

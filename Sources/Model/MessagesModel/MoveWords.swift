@@ -14,7 +14,7 @@ extension MoveOrder.Target {
 }
 
 extension MoveOrder {
-    /// "move from" and "moving".
+    /// The verbs for the order, such as "move from" and "moving".
     package var verbs: (plain: String, inProgress: String) {
         if isRestore { return ("restore to", "restoring") }
         if publishes { return keeps ? ("copy from", "copying") : ("move from", "moving") }
@@ -27,9 +27,13 @@ extension MoveOrder {
             return "The messages of \(file.path) are published to the end of the queue. The file stays."
         }
         let which =
-            source != .queue
-            ? count.counting("message")
-            : count == Self.all ? "the ready messages" : "up to \(count.counting("message"))"
+            if source != .queue {
+                count.counting("message")
+            } else if count == Self.all {
+                "the ready messages"
+            } else {
+                "up to \(count.counting("message"))"
+            }
         let filter = selection.isEmpty ? "" : " with \(selection.text)"
         if target == .origin, !keeps {
             return "Send \(source == .queue ? which : "up to \(which)")\(filter) back to where they failed."
@@ -38,11 +42,14 @@ extension MoveOrder {
         return "\(verb) \(which)\(filter) to \(target.words)."
     }
 
-    /// Whether the words about it name the target besides the queue.
+    /// Whether a description of the order names the target as well as the queue.
     package var namesTarget: Bool { !isRestore && target != .nowhere }
 }
 
 extension MoveTally {
+    /// With more destinations, only their number is given. A long list would push the warnings off the screen.
+    private static let maxListedDestinations = 3
+
     /// The result of the move, as the end of a sentence.
     package func words(_ order: MoveOrder) -> String {
         let done =
@@ -61,9 +68,8 @@ extension MoveTally {
         }
         if let firstLine, firstLine > 1 { parts[0] += " from line \(firstLine) on" }
         if !destinations.isEmpty {
-            // What follows matters more, and a long list would push it off the screen.
             let list =
-                destinations.count > 3
+                destinations.count > Self.maxListedDestinations
                 ? ["to \(destinations.count.grouped) queues"] : MoveNotice.destinations(destinations)
             parts[0] += " (\(list.joined(separator: ", ")))"
         }
@@ -80,10 +86,7 @@ extension MoveTally {
         parts += atRisk.map(\.clause)
         if let problem { parts.append(problem) }
         if let nextLine { parts.append("rerun the restore to resume at line \(nextLine)") }
-        if moved == 0, !isEstimate, parts.count == 1 {
-            parts.append(
-                reasonForNothing(order))
-        }
+        if moved == 0, !isEstimate, parts.count == 1 { parts.append(reasonForNothing(order)) }
         return parts.joined(separator: "; ")
     }
 
@@ -92,7 +95,7 @@ extension MoveTally {
         return order.selection.isEmpty ? "the queue has no ready messages" : "no message matches the filter"
     }
 
-    /// Whether every message that was meant has gone.
+    /// Whether every selected message was moved.
     package var isComplete: Bool {
         problem == nil && unsure + beyondLimit == 0 && staying.keys.allSatisfy { $0 == .unselected } && nextLine == nil
     }

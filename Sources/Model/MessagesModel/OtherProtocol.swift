@@ -16,7 +16,12 @@ package enum OtherProtocol: CaseIterable, Sendable {
             ? "its expiry time and repeated user properties"
             : "subject, to, absolute-expiry-time, group-sequence, reply-to-group-id, the types of its ids and the "
                 + "milliseconds of its timestamps"
-        let name = self == .mqtt ? "MQTT" : self == .amqp10 ? "AMQP 1.0" : "the stream protocol"
+        let name =
+            switch self {
+            case .mqtt: "MQTT"
+            case .amqp10: "AMQP 1.0"
+            case .stream: "the stream protocol"
+            }
         return "A message that was published over \(name) loses \(fields)."
     }
 
@@ -32,7 +37,7 @@ package enum OtherProtocol: CaseIterable, Sendable {
         return allCases.filter(found.contains).map(\.warning)
     }
 
-    /// What RabbitMQ leaves in a converted message: the beginnings of header names, or the property `type`.
+    /// The traces that RabbitMQ leaves in a converted message: prefixes of header names, or of the property `type`.
     static let markers: [(text: String, origin: OtherProtocol)] = [
         ("x-amqp-1.0", .amqp10), ("amqp-1.0", .amqp10), ("x-opt-", .amqp10), ("x-mqtt-", .mqtt),
         ("x-reply-to-topic", .mqtt),
@@ -47,10 +52,11 @@ package enum OtherProtocol: CaseIterable, Sendable {
         self = marker.origin
     }
 
-    /// At most this many AMQP 1.0 connections are asked for their links. If there are more, one of them may be the source.
+    /// At most this many AMQP 1.0 connections are asked for their links. If there are more, one of them is assumed to
+    /// feed the source.
     private static let maxAskedConnections = 20
 
-    /// The protocols of the clients that use these queues or exchanges, or one that leads there.
+    /// The protocols of the clients that use these queues or exchanges, or any that leads to them.
     static func ofClients(
         feeding sources: [String], in vhost: String, areQueues: Bool, at endpoint: any Inspecting,
         known: VhostTopology? = nil
@@ -69,13 +75,11 @@ package enum OtherProtocol: CaseIterable, Sendable {
         let topology = if let known { known } else { try await VhostTopology.read(vhost, at: endpoint) }
         let upstream = topology.upstream(of: sources, areQueues: areQueues)
         var found: Set<OtherProtocol> = []
-        // The exchange of MQTT clients is a setting that the management API does not report; any topic exchange may be it.
+        // The management API does not report which exchange MQTT clients use, so it may be any topic exchange.
         let hasTopic = upstream.exchanges.contains { topology.exchange($0.wrappedValue)?.type == "topic" }
-        if upstream.queues.contains(where: { isSubscription($0.wrappedValue) })
-            || hasTopic && connections.contains(where: \.isMQTT)
-        {
-            found.insert(.mqtt)
-        }
+        let hasSubscription = upstream.queues.contains { isSubscription($0.wrappedValue) }
+        let mayHaveMQTTPublisher = hasTopic && connections.contains(where: \.isMQTT)
+        if hasSubscription || mayHaveMQTTPublisher { found.insert(.mqtt) }
         if connections.contains(where: { $0.protocol == "stream" }),
             sources.contains(where: { topology.behaviour(of: $0.exact)?.queue.type == .stream })
         {

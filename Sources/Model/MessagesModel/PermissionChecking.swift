@@ -15,13 +15,13 @@ package struct WritePermission: Hashable, Sendable {
     /// Through the default exchange, any message can reach any queue.
     package static let defaultExchange = WritePermission(exchange: "")
 
-    /// Why nothing can be done without this permission.
+    /// The error text for a user who lacks this permission.
     package var refusal: String {
         "the user has no write permission for the exchange \(exchange.isEmpty ? "amq.default" : exchange)"
     }
 }
 
-/// A mover that can ask the broker what its user may publish. No queue gets a message from that.
+/// A mover that can ask the broker what its user may publish. The check delivers no message to any queue.
 package protocol PermissionChecking: MessageMoving {
     /// The permissions among `wanted` that the user lacks.
     /// - Throws: If the broker cannot be reached, or is blocking publishers.
@@ -30,7 +30,8 @@ package protocol PermissionChecking: MessageMoving {
 }
 
 extension PermissionChecking {
-    /// Why messages should not even be read for sending back, because they could not go and would be harmed by their return.
+    /// Why messages should not even be read for sending back: they could not be published, and returning them would
+    /// harm them. Nil if there is no such reason.
     /// - Throws: If the broker cannot be asked.
     package func obstacle(to plan: MovePlan, at endpoint: any Inspecting) async throws(EndpointError) -> String? {
         guard plan.isHarmedByReturn else { return nil }
@@ -44,8 +45,8 @@ extension PermissionChecking {
             let limit = origin.capacity?.maxLength,
             try await endpoint.listedQueue(origin.queue.id, withStatistics: true).consumers ?? 0 == 0
         else { return nil }
-        let room = max(
-            0, limit - max(0, try await endpoint.listedQueue(origin.queue.id, withStatistics: false).messages ?? 0))
+        let backlog = try await endpoint.listedQueue(origin.queue.id, withStatistics: false).messages ?? 0
+        let room = max(0, limit - max(0, backlog))
         var count = plan.order.count
         if count == MoveOrder.all {
             count = try await endpoint.listedQueue(plan.order.from, withStatistics: false).messages ?? 0

@@ -8,7 +8,7 @@ package struct ReadMessage: Hashable, Sendable {
     package struct Field: Hashable, Sendable {
         /// Its name. A value inside a table or a list has its path: `x-death[0].reason`.
         package var name: String
-        /// No table or list, unless it is empty.
+        /// Its value, which is never a table or a list unless that is empty.
         package var value: FieldValue
     }
 
@@ -40,14 +40,14 @@ package struct ReadMessage: Hashable, Sendable {
     package var receivedAt: Int
     /// Its properties with the headers.
     package var properties = BasicProperties()
-    /// The payload of its content header, octet for octet; empty if it was not read over AMQP.
+    /// The payload of its content header, byte for byte; empty if it was not read over AMQP.
     package var header: [UInt8] = []
     /// The body. A tail and the reader of a stream keep only the first ``keptBytes``.
     package var body: [UInt8]
     /// The size of the whole body, bytes.
     package var size: Int
 
-    /// Most bytes that are shown of a body.
+    /// The maximum number of bytes that are shown of a body.
     package static let keptBytes = 65_536
 
     /// A message with a whole body, and without properties.
@@ -76,7 +76,7 @@ package struct ReadMessage: Hashable, Sendable {
         if case .table(let headers)? = all["headers"] { properties.headers = headers }
     }
 
-    /// A message of a file. Its line is its ``offset``.
+    /// A message from a file. Its line number becomes its ``offset``.
     package init(_ saved: SavedMessage, line: Int, receivedAt: Int) {
         self.init(exchange: saved.exchange, key: saved.key, body: saved.body, receivedAt: receivedAt)
         offset = line
@@ -141,7 +141,7 @@ package struct ReadMessage: Hashable, Sendable {
         case "error": return properties.headers?[name]?.words ?? error
         default:
             if let header = properties.headers?[name] { return header.words }
-            if name.hasPrefix("header."), let header = properties.headers?[String(name.dropFirst(7))] {
+            if name.hasPrefix("header."), let header = properties.headers?[String(name.dropFirst("header.".count))] {
                 return header.words
             }
             let fields = name.contains(where: { $0 == "." || $0 == "[" }) ? headerFields : propertyFields

@@ -5,8 +5,9 @@ package import WarrenManagementModel
 
 /// The small files in which restores leave notes about a file of messages.
 ///
-/// If more messages are saved to a file after a restore, the next restore to the same queue publishes only the lines that it
-/// does not have yet. A file that was edited cannot be matched line by line, so it only gets a warning.
+/// If more messages are saved to a file after a restore, the next restore to the same queue publishes only the lines
+/// that the queue has not received yet. A file that was edited cannot be matched line by line, so it only causes a
+/// warning.
 package struct RestoreNotes: Sendable {
     /// The latest restore of a file, to any target.
     private struct History: Codable {
@@ -18,8 +19,8 @@ package struct RestoreNotes: Sendable {
         let summary: String
     }
 
-    /// Has the first line that is not confirmed yet, so that the same restore goes on there. It belongs to one state of the
-    /// file, one target and one selection.
+    /// The file that holds the number of the first unconfirmed line, at which the same restore resumes. It is specific
+    /// to one state of the file of messages, one target and one selection.
     package let progressPath: String
     private let historyPath: String
     private let linesPath: String
@@ -30,7 +31,7 @@ package struct RestoreNotes: Sendable {
     private let reader: MessageFileReader
     private let target: String
 
-    /// `broker` is the address of the target's broker.
+    /// Reads the notes about a file. `broker` is the address of the target's broker.
     /// - Throws: If the file of messages cannot be read.
     package init(_ file: RestoreFile, reader: MessageFileReader, _ order: MoveOrder, on broker: String)
         throws(MessageFileError)
@@ -87,14 +88,15 @@ package struct RestoreNotes: Sendable {
         }
     }
 
-    /// Why restoring a file may duplicate messages. A file that cannot be read has none: its restore says what is wrong.
+    /// The reasons why restoring a file may duplicate messages. There are none for an unreadable file, because its
+    /// restore reports that error.
     package static func warnings(about file: RestoreFile, _ order: MoveOrder, on broker: String) -> [String] {
         guard let reader = try? MessageFileReader(path: file.path),
             let notes = try? RestoreNotes(file, reader: reader, order, on: broker)
         else { return [] }
         var warnings: [String] = []
         let skipped = order.isRestore && file.firstLine == nil ? notes.skippedLines.count : 0
-        let resumes = notes.nextLine.map { $0 > 1 && $0 <= file.firstLine ?? $0 } ?? false
+        let resumes = notes.nextLine.map { $0 > 1 && $0 <= (file.firstLine ?? $0) } ?? false
         if skipped > 0 {
             warnings.append(
                 "Skips \(skipped.counting("line")) that this queue has already got from the file. --from-line 1 restores all of them."
@@ -123,7 +125,7 @@ extension String {
         String(utf8.reduce(UInt64(0xCBF2_9CE4_8422_2325)) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }, radix: 16)
     }
 
-    /// Its beginning, with only characters that are safe in a shell and in any file system.
+    /// The start of the text, with only characters that are safe in a shell and in any file system.
     package var asFileName: String {
         let name = String(replacing(/[^A-Za-z0-9._]+/, with: "-").drop { $0 == "." || $0 == "-" }.prefix(80))
         return name.isEmpty ? "unnamed" : name
@@ -133,14 +135,16 @@ extension String {
 extension QueueID {
     /// A name for a file with messages of this queue, and of no other: "orders.dlq-20261228T091500Z".
     package func fileName(at time: Date) -> String {
-        let mark =
-            vhost == "/" && name.asFileName.exact == name.exact ? "" : "-" + "\(vhost)\n\(name)".stableHash.suffix(6)
-        return "\(name.asFileName)\(mark)-\(time.formatted(.iso8601.dateSeparator(.omitted).timeSeparator(.omitted)))"
+        let isUnambiguous = vhost == "/" && name.asFileName.exact == name.exact
+        let mark = isUnambiguous ? "" : "-" + "\(vhost)\n\(name)".stableHash.suffix(6)
+        let stamp = time.formatted(.iso8601.dateSeparator(.omitted).timeSeparator(.omitted))
+        return "\(name.asFileName)\(mark)-\(stamp)"
     }
 }
 
 extension RestoreFile {
-    /// The first messages that a restore would publish. A line that cannot be read ends them; the restore reports it.
+    /// The first messages that a restore would publish. They end at an unreadable line, which the restore itself
+    /// reports.
     func firstMessages(_ count: Int) -> [ReadMessage] {
         guard let reader = try? MessageFileReader(path: path), (try? reader.skip(to: firstLine ?? 1)) != nil else {
             return []

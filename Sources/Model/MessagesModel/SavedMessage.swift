@@ -10,9 +10,10 @@ package import WarrenTopology
 ///  "properties":{"delivery_mode":2},"queue":"orders.dlq","routing_key":"order.eu","vhost":"/"}
 /// ```
 ///
-/// The headers are a list, which keeps their order and their types; jq's `from_entries` makes an object of it. Bytes that
-/// are no text stand in `body_base64`, `routing_key_base64` and `base64`. What JSON cannot say of the properties, such as a name that is not
-/// UTF-8, is kept by `properties_base64`, which then counts in place of `properties` and `headers`.
+/// The headers are a list, which keeps their order and their types; jq's `from_entries` turns it into an object. Bytes
+/// that are not text are stored in `body_base64`, `routing_key_base64` and `base64`. If JSON cannot represent the
+/// properties, for example because a name is not UTF-8, they are also stored in `properties_base64`. That field then
+/// takes precedence over `properties` and `headers`.
 package struct SavedMessage: Hashable, Sendable {
     package var queue: QueueID
     /// The exchange that it was published to.
@@ -25,7 +26,8 @@ package struct SavedMessage: Hashable, Sendable {
     package var body: [UInt8]
     /// Whether it was saved in case the broker dropped it, so that the broker may still have it.
     package var isSafetyCopy = false
-    /// When its save began, in milliseconds since 1970. It tells a file from an earlier one with equal messages.
+    /// When its save began, in milliseconds since 1970. This distinguishes a file from an earlier one with the same
+    /// messages.
     package var savedAt: Int?
 
     package init(queue: QueueID, exchange: String, key: RoutingKey, properties: [UInt8], body: [UInt8]) {
@@ -45,7 +47,7 @@ package struct SavedMessage: Hashable, Sendable {
         return Array(header.bytes)
     }
 
-    /// Reads a line without its end.
+    /// Decodes a line without its line break.
     /// - Throws: What is wrong with it, as the end of a sentence.
     init(line: Data, _ decoder: JSONDecoder) throws(Flaw) {
         let line: Line = try Flaw.explaining { try decoder.decode(Line.self, from: line) }
@@ -59,7 +61,7 @@ package struct SavedMessage: Hashable, Sendable {
             if BasicProperties.texts.contains(where: { properties[keyPath: $0.path]?.utf8.count ?? 0 > 255 }) {
                 throw Flaw("a property exceeds 255 bytes")
             }
-            // How large all headers may be is for the broker to say.
+            // The broker decides how large the headers may be in total.
             if wire.count < FieldTable.byteLimit, let flaw = properties.headers?.flaw {
                 throw Flaw("its headers cannot be sent: \(flaw)")
             }
@@ -72,14 +74,15 @@ package struct SavedMessage: Hashable, Sendable {
         if key.count > 255 || exchange.utf8.count > 255 { throw Flaw("its exchange or routing key exceeds 255 bytes") }
     }
 
-    /// The line without its end.
+    /// Encodes the message as a line without its line break.
     func line(_ encoder: JSONEncoder) throws -> Data {
         let decoded = try properties.withUnsafeBytes { bytes in
             var reader = WireReader(bytes)
             return try BasicProperties(decoding: &reader)
         }
         // Control characters would take six bytes each.
-        let text = body.contains { $0 < 9 } ? nil : String(validating: body, as: UTF8.self)
+        let hasControlCharacters = body.contains { $0 < UInt8(ascii: "\t") }
+        let text = hasControlCharacters ? nil : String(validating: body, as: UTF8.self)
         let keyText = String(decoding: key, as: UTF8.self)
         return try encoder.encode(
             Line(
@@ -97,7 +100,7 @@ package struct SavedMessage: Hashable, Sendable {
         return Array(writer.bytes)
     }
 
-    /// Why a line is no message.
+    /// Why a line is not a valid message.
     struct Flaw: Error {
         let text: String
 
@@ -176,7 +179,7 @@ private struct Properties: Codable {
     }
 }
 
-/// A header, or without a name an element of a list. A number that a JSON reader might change is written as text.
+/// A header, or an element of a list if it has no name. A number that a JSON reader might change is written as text.
 private struct Entry: Codable {
     private enum CodingKeys: CodingKey { case name, type, value, base64, scale }
 
@@ -238,14 +241,14 @@ private struct Entry: Codable {
             }
         }
         // Many readers keep every number as a double.
-        let exact: UInt64 = 1 << 53
+        let exactDoubleLimit: UInt64 = 1 << 53
         try fields.encodeIfPresent(name, forKey: .name)
         try fields.encode(value.typeName, forKey: .type)
         switch value {
         case .boolean(let flag): try fields.encode(flag, forKey: .value)
         case .int8, .uint8, .int16, .uint16, .int32, .uint32: try fields.encode(value.integer, forKey: .value)
-        case .int64(let number): try write(number, isSafe: number.magnitude < exact)
-        case .timestamp(let number): try write(number, isSafe: number < exact)
+        case .int64(let number): try write(number, isSafe: number.magnitude < exactDoubleLimit)
+        case .timestamp(let number): try write(number, isSafe: number < exactDoubleLimit)
         case .float(let number): try write(number, isSafe: number.isNormal)
         case .double(let number): try write(number, isSafe: number.isNormal)
         case .decimal(let scale, let digits):

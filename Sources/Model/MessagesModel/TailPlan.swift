@@ -24,8 +24,10 @@ package struct TailPlan: Hashable, Sendable {
     /// How many bindings to other exchanges are not copied: a message that follows one may still reach no queue.
     package var leftOut: Int
 
-    /// Most bindings that a tail makes.
+    /// The maximum number of bindings that a tail creates.
     package static let maxBindings = 1_000
+    /// The search for the exchange ends after this many exchanges with similar names.
+    private static let maxSearchedExchanges = 100_000
 
     package init(bindings: Set<Binding>, leftOut: Int = 0) {
         self.bindings = bindings
@@ -39,7 +41,7 @@ package struct TailPlan: Hashable, Sendable {
         return "an exchange of type \(type) may route messages to the tail instead of its queues"
     }
 
-    /// Reads the exchange and its bindings, and plans.
+    /// Reads the exchange and its bindings, and makes the plan.
     /// - Throws: The endpoint's error, or as ``init(_:_:bindings:)``.
     package static func read(_ order: TailOrder, at endpoint: any Inspecting) async throws(EndpointError) -> TailPlan {
         var exchange = try await find(order.exchange, at: endpoint)
@@ -55,9 +57,10 @@ package struct TailPlan: Hashable, Sendable {
         return try TailPlan(order, exchange, bindings: try await endpoint.bindings(.fromExchange(exchange.id)))
     }
 
-    /// Throws if a wide binding could take messages from the alternate exchange of another exchange. Federation copies the
-    /// binding to its upstream. LavinMQ 2.9 uses an alternate exchange whenever no queue is reached, also behind a binding
-    /// to an exchange; `incoming` are such bindings.
+    /// Throws if a catch-all binding could divert messages from the alternate exchange of another exchange.
+    ///
+    /// Federation copies the binding to its upstream. LavinMQ 2.9 uses an alternate exchange whenever no queue is
+    /// reached, even after a binding to another exchange. `incoming` are those bindings.
     static func checkSources(_ settings: [String: JSONValue], incoming: [BindingInfo]) throws(EndpointError) {
         if settings.keys.contains(where: { $0.hasPrefix("federation-upstream") }) {
             throw refused("the exchange is federated, so \"unroutable\" would change the routing of its upstream")
@@ -72,7 +75,8 @@ package struct TailPlan: Hashable, Sendable {
         while true {
             let page = try await endpoint.exchanges(request)
             if let exchange = page.items.first(where: { $0.id == id }) { return exchange }
-            guard !page.items.isEmpty, request.page * request.pageSize < min(page.filteredCount, 100_000) else {
+            let searched = request.page * request.pageSize
+            guard !page.items.isEmpty, searched < min(page.filteredCount, Self.maxSearchedExchanges) else {
                 throw .notFound("exchange '\(id.name)' in vhost '\(id.vhost)'")
             }
             request.page += 1

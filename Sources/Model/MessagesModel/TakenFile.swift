@@ -7,17 +7,19 @@ package struct TakenFile: Sendable {
     private static let suffix = ".taken"
 
     package let path: String
-    /// The numbers of the lines, from 1.
+    /// The numbers of the lines that were restored, from 1.
     package var restored = IndexSet()
 
-    /// Nil for any other file. A marker that cannot be read counts as empty, so that no message is left behind.
+    /// Reads the marker of a file; nil if it has none. An unreadable marker counts as empty, so that no message is left
+    /// behind.
     package init?(path: String) {
         guard FileManager.default.fileExists(atPath: path + Self.suffix) else { return nil }
         self.path = path
         restored = IndexSet(lineRanges: (try? String(contentsOfFile: path + Self.suffix, encoding: .utf8)) ?? "")
     }
 
-    /// Makes the marker. It comes before the file, so that a console that is killed while it saves still leaves one.
+    /// Creates the marker. Do this before the file is written, so that a console that is killed while saving still
+    /// leaves one.
     package init(creating path: String) throws(MessageFileError) {
         self.path = path
         FileManager.default.createPrivateDirectory((path as NSString).deletingLastPathComponent)
@@ -39,7 +41,8 @@ package struct TakenFile: Sendable {
         }
     }
 
-    /// How many messages exist only in the file. This reads the whole file. Without any, or without the file, the marker is removed.
+    /// Counts the messages that exist only in the file, by reading all of it. If there are none, or the file is gone,
+    /// the marker is removed.
     package func countRest() throws(MessageFileError) -> Int {
         var count = 0
         if FileManager.default.fileExists(atPath: path) {

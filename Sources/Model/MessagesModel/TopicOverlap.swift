@@ -10,7 +10,7 @@ struct TopicOverlap {
     static func patterns(_ one: String, _ other: String) -> Set<String>? {
         var overlap = TopicOverlap()
         overlap.walk(words(one), words(other), after: [])
-        // No key consists of one empty word: the empty key has no word.
+        // No key consists of one empty word, because the empty key has no words.
         let patterns = Set(overlap.found.subtracting([[""]]).map { $0.joined(separator: ".") })
         return overlap.stepsLeft >= 0 && patterns.allSatisfy { $0.utf8.count <= 255 } ? patterns : nil
     }
@@ -25,12 +25,12 @@ struct TopicOverlap {
         switch (one.first, other.first) {
         case (nil, nil): found.insert(shared)
         case ("#", "#"):
-            // Both take any words, until one of the two ends.
+            // Both match any words, until one of the two ends.
             let shared = shared.last == "#" ? shared : shared + ["#"]
             walk(one.dropFirst(), other, after: shared)
             walk(one, other.dropFirst(), after: shared)
         case ("#", let word):
-            // The `#` ends here, or takes the other pattern's word.
+            // The `#` either ends here, or matches the other pattern's word.
             walk(one.dropFirst(), other, after: shared)
             if let word { walk(one, other.dropFirst(), after: shared + [word]) }
         case (_, "#"): walk(other, one, after: shared)

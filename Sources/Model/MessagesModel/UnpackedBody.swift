@@ -10,10 +10,11 @@ package struct UnpackedBody: Hashable, Sendable {
     /// Whether more would follow.
     package let isCut: Bool
 
-    /// Unpacking stops here: a small body may unpack to gigabytes.
+    /// Unpacking stops at this many bytes, because a small body may unpack to gigabytes.
     package static let limit = ReadMessage.keptBytes
 
-    /// Nil if the body is not compressed, or is damaged. gzip is known by its first bytes, deflate by `content_encoding`.
+    /// Nil if the body is not compressed, or is damaged. gzip is recognised by its first bytes, and deflate by
+    /// `content_encoding`.
     package init?(_ message: ReadMessage) {
         let isGzip = message.body.starts(with: [0x1F, 0x8B])
         let named = message.properties.contentEncoding?.lowercased() ?? ""
@@ -40,12 +41,14 @@ package struct UnpackedBody: Hashable, Sendable {
             message.body.withUnsafeBufferPointer { input in
                 stream.pointee.next_in = UnsafeMutablePointer(mutating: input.baseAddress)
                 stream.pointee.avail_in = UInt32(clamping: input.count)
-                (stream.pointee.next_out, stream.pointee.avail_out) = (output.baseAddress, UInt32(limit))
+                stream.pointee.next_out = output.baseAddress
+                stream.pointee.avail_out = UInt32(limit)
                 status = inflate(stream, Z_SYNC_FLUSH)
             }
             count = Int(stream.pointee.total_out)
         }
         if status == Z_STREAM_END { return (bytes, false) }
-        return status == Z_OK && (bytes.count == limit || message.isCut) ? (bytes, true) : nil
+        let endsEarly = bytes.count == limit || message.isCut
+        return status == Z_OK && endsEarly ? (bytes, true) : nil
     }
 }

@@ -2,7 +2,7 @@ import WarrenManagementModel
 import WarrenTopology
 
 extension VhostTopology {
-    /// The exchanges through which a message may have reached a queue, and cannot be sent to that queue alone.
+    /// The exchanges that may have delivered a message to a queue, but would not deliver it to that queue alone.
     ///
     /// A message whose key is the queue's name does not count, because the default exchange serves it equally well.
     func sharedExchanges(feeding queue: String) -> [String] {

@@ -2,15 +2,15 @@ package import WarrenManagementModel
 
 /// Where a queue's dead letters with one routing key go.
 package struct DeadLetterRoute: Sendable {
-    /// Nil if the keys of the messages cannot be known.
+    /// The routing key of the dead letters; nil if it cannot be known.
     package let key: String?
-    /// From the dead-letter exchange on.
+    /// The route that starts at the dead-letter exchange.
     package let route: Route
 
     /// The names of the queues that they may reach; nil if these cannot be known.
     package var queues: [String]? { route.isComplete ? route.queues.map(\.wrappedValue) : nil }
 
-    /// Empty if the queues cannot be known.
+    /// The IDs of ``queues``; empty if they cannot be known.
     package func queueIDs(in vhost: String) -> [QueueID] { (queues ?? []).map { QueueID(vhost: vhost, name: $0) } }
 }
 

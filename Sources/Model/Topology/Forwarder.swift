@@ -34,6 +34,7 @@ package struct Forwarder: Hashable, Sendable {
     package let isConnected: Bool?
     /// The value of its parameter, without passwords; nil if the user may not read it.
     private let definition: [String: JSONValue]?
+    /// Creates the forwarder of a shovel that the broker lists, or that a parameter defines.
 
     package init(_ shovel: ShovelInfo) {
         kind = .shovel
@@ -44,7 +45,7 @@ package struct Forwarder: Hashable, Sendable {
         definition = shovel.definition
     }
 
-    /// `upstream` is the value of the upstream's parameter.
+    /// Creates the forwarder of a federation link. `upstream` is the value of the upstream's parameter.
     package init(_ link: FederationLink, upstream: [String: JSONValue]? = nil) {
         let isQueue = link.type == "queue"
         kind = isQueue ? .queueLink : .exchangeLink
@@ -84,7 +85,7 @@ package struct Forwarder: Hashable, Sendable {
         end.isQueue && definition?[end == source ? "src-predeclared" : "dest-predeclared"] != true
     }
 
-    /// Whether the messages that wait for it are deleted when it stops in good order; nil if that is not known.
+    /// Whether its backlog is deleted when it stops gracefully; nil if that is not known.
     ///
     /// A forwarder that reads from an exchange uses a queue of its own. A shovel's queue is exclusive, and a link
     /// deletes its queue unless the upstream says otherwise (RabbitMQ, "Federation Reference": `resource-cleanup-mode`).

@@ -9,13 +9,14 @@ package struct Forwarders: Sendable {
     package static let upstreamSetComponent = "federation-upstream-set"
 
     package private(set) var shovels: [Forwarder]
-    /// Nil if the broker does not list them. ``links(of:policy:)`` then derives them from a policy.
+    /// The federation links; nil if the broker does not list them. ``links(of:policy:)`` then derives them from a
+    /// policy.
     package private(set) var links: [Forwarder]?
     /// Why some of them are not known, as a clause; nil if all are.
     package private(set) var gap: String?
     /// Whether the broker has silently left out those of the vhosts in which the user has no permission.
     package private(set) var isFiltered = false
-    /// With their passwords, so that a change of one can be detected.
+    /// The parameters keep their passwords, so that a changed password can be detected.
     private var parameters: [ParameterInfo]
 
     /// Joins the reports of the nodes with the parameters. Without `shovels`, these come from the parameters alone.
@@ -26,7 +27,8 @@ package struct Forwarders: Sendable {
         self.links = links?.map { Forwarder($0, upstream: upstream(ObjectID(vhost: $0.vhost, name: $0.upstream))) }
     }
 
-    /// - Throws: Only if the broker does not answer. A missing plugin or tag leaves a part out.
+    /// Reads the shovels, the federation links and their parameters concurrently.
+    /// - Throws: Only if the broker does not answer. If a plugin or a tag is missing, that part is left out.
     package static func read(at endpoint: any Inspecting) async throws(EndpointError) -> Forwarders {
         guard try await endpoint.capabilities().forwardsMessages, let plugins = endpoint as? any Forwarding else {
             return Forwarders(links: [])
@@ -59,7 +61,7 @@ package struct Forwarders: Sendable {
         return found
     }
 
-    /// `async let` loses the type of an error, so the error travels in a result.
+    /// `async let` erases the type of an error, so the error is returned in a `Result`.
     private static func outcome<Value>(of read: @Sendable () async throws(EndpointError) -> Value) async -> Result<
         Value, EndpointError
     > {
@@ -75,16 +77,13 @@ package struct Forwarders: Sendable {
 
     /// The stored value of a parameter, which may hold passwords.
     package func value(of component: String, _ id: ObjectID) -> JSONValue? {
-        parameters.first {
-            $0.component == component && $0.vhost.exact == id.vhost.exact && $0.name.exact == id.name.exact
-        }?.value
+        parameters.first { $0.matches(component: component, vhost: id.vhost, name: id.name) }?.value
     }
 
     /// Sets a parameter, or clears it if its value is null.
     package mutating func apply(_ parameter: ParameterInfo) {
         parameters.removeAll {
-            $0.component == parameter.component && $0.vhost.exact == parameter.vhost.exact
-                && $0.name.exact == parameter.name.exact
+            $0.matches(component: parameter.component, vhost: parameter.vhost, name: parameter.name)
         }
         let stored = parameter.value == .null ? [] : [parameter]
         parameters += stored
@@ -113,16 +112,22 @@ package struct Forwarders: Sendable {
         return fields
     }
 
-    /// A pattern is taken to match every upstream.
+    /// The upstreams that a policy federates from. A pattern is assumed to match every upstream.
     private func upstreams(namedBy policy: [String: JSONValue], in vhost: String) -> [String] {
         if let name = policy[Self.upstreamComponent]?.stringValue { return [name] }
         guard let set = (policy[Self.upstreamSetComponent] ?? policy["federation-upstream-pattern"])?.stringValue else {
             return []
         }
         guard case .array(let members)? = value(of: Self.upstreamSetComponent, ObjectID(vhost: vhost, name: set)) else {
-            return parameters.filter { $0.component == Self.upstreamComponent && $0.vhost.exact == vhost.exact }.map(
-                \.name)
+            let inVhost = parameters.filter { $0.component == Self.upstreamComponent && $0.vhost.exact == vhost.exact }
+            return inVhost.map(\.name)
         }
         return members.compactMap { if case .object(let fields) = $0 { fields["upstream"]?.stringValue } else { nil } }
+    }
+}
+
+extension ParameterInfo {
+    fileprivate func matches(component: String, vhost: String?, name: String) -> Bool {
+        self.component == component && self.vhost.exact == vhost.exact && self.name.exact == name.exact
     }
 }

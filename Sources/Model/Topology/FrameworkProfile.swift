@@ -1,5 +1,5 @@
-/// How a messaging framework uses a broker: what it calls its objects, how it delays and retries, and where a failed message
-/// has its task, its error and its origin.
+/// How a messaging framework uses a broker: how it names its objects, how it delays and retries, and where it records
+/// the task, the error and the origin of a failed message.
 ///
 /// A profile tells the diagnosis what counts as progress and which drops are intended. It never exempts a queue as a whole.
 ///
@@ -17,9 +17,9 @@ package struct FrameworkProfile: Sendable {
         case retryQueue
         /// A queue whose consumers hold scheduled tasks until these are due. Only its ready messages are waiting.
         case schedulingQueue
-        /// A client library whose consumers do that on any queue.
+        /// A client library whose consumers hold scheduled tasks on any queue.
         case schedulingClient
-        /// An exchange whose messages are for a monitor that need not run, so they may be unroutable.
+        /// An exchange whose messages are for an optional monitor, so it is normal for them to be unroutable.
         case optionalEvents
         /// An exchange that gets a copy of each failed message before the original is rejected.
         case retryExchange
@@ -49,7 +49,7 @@ package struct FrameworkProfile: Sendable {
 
     package let name: String
     var names: [Purpose: [NamePart]] = [:]
-    /// The ending that turns the name of a queue into that of its scheduling queue, which also holds its retries.
+    /// The suffix that turns the name of a queue into that of its scheduling queue, which also holds its retries.
     var schedulingSuffix: String?
 
     /// The first bytes of every body of the framework. Only such a body is searched for a ``Field/json(_:)``.
@@ -110,10 +110,10 @@ package struct FrameworkProfile: Sendable {
             .retryQueue: ["retry", "retries"].map(NamePart.word),
         ])
 
-    /// The first profile that gives an object of this name a purpose. Upper and lower case are the same.
+    /// The first profile in which an object of this name has this purpose. Case is ignored.
     package static func recognizing(_ name: String, as purpose: Purpose) -> FrameworkProfile? {
         let name = name.lowercased()
-        // Bytes are split many times faster than characters. Those beyond ASCII count as letters.
+        // Splitting bytes is many times faster than splitting characters. Non-ASCII bytes count as letters.
         let letters = UInt8(ascii: "a")...UInt8(ascii: "z")
         lazy var words = name.utf8.split { $0 < 0x80 && !letters.contains($0) }.map { String(Substring($0)) }
         for (part, profile) in namesByPurpose[purpose] ?? [] {

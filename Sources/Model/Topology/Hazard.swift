@@ -42,7 +42,7 @@ package struct ReturnReport: Hashable, Sendable {
     /// Seconds since 1970.
     package var time: Int
 
-    /// The count is not yet known to be restored.
+    /// Creates a report in which ``isCountRestored`` is still false.
     package init(returned: Int, readyBefore: Int, time: Int) {
         self.returned = returned
         self.readyBefore = readyBefore
@@ -59,15 +59,18 @@ extension Hazard {
         switch self {
         case .deliveryLimit(_, let counting): counting == .lostConnections
         case .overDeliveryLimit: false
-        case .expiry(_, let notBefore): report.isCountRestored || report.time + Self.clockMargin < notBefore ?? 0
-        case .overflow(let maxLength): report.isCountRestored || report.readyBefore + report.returned <= maxLength ?? -1
+        case .expiry(_, let notBefore):
+            report.isCountRestored || report.time + Self.clockMargin < (notBefore ?? 0)
+        case .overflow(let maxLength):
+            report.isCountRestored || report.readyBefore + report.returned <= (maxLength ?? -1)
         // The queue has answered, so it still exists.
         case .deletion: true
         case .unknownSetting, .unknownRelease: report.isCountRestored
         }
     }
 
-    /// Whether an added message is known to have survived this hazard, if consumers emptied its queue this soon.
+    /// Whether an added message is known to have survived this hazard, given that consumers emptied its queue within
+    /// `time`.
     package func isSurvived(consumedWithin time: Duration) -> Bool {
         switch self {
         case .expiry(let milliseconds, _): time < .milliseconds(milliseconds)

@@ -5,7 +5,7 @@ package import WarrenManagementModel
 /// It knows a list of settings and a range of releases, as measured on RabbitMQ 3.10, 3.13, 4.0, 4.2 and 4.3 and on
 /// Warren, and as read in the source of LavinMQ 2.9. Anything else is a ``Hazard``.
 package struct QueueBehaviour: Sendable {
-    /// What matters of one message. The default stands for a message that has not been read.
+    /// The facts about one message that decide its fate. The defaults describe a message that has not been read.
     package struct Message: Sendable {
         /// Its routing key and the keys in `CC` and `BCC`; nil if they are not known.
         package var keys: [RoutingKey]?
@@ -36,24 +36,27 @@ package struct QueueBehaviour: Sendable {
         package var dropsHead = false
         /// Whether every message expires unless a consumer takes it at once, and is not dead-lettered.
         package var dropsAtOnce = false
-        /// What a message counts towards `maxBytes` besides its body and its properties; nil if only the body counts.
+        /// The bytes that a message adds towards `maxBytes` besides its body and its properties; nil if only the body
+        /// counts.
         var overheadBytes: Int?
 
         /// The bytes that a message counts towards `maxBytes`.
         package func size(body: Int, properties: Int) -> Int { body + (overheadBytes.map { $0 + properties } ?? 0) }
     }
 
-    /// No message is held for longer. It is below RabbitMQ's default consumer timeout of 30 minutes, which would count as
-    /// a failed delivery.
+    /// The longest time for which a message is held. It is below RabbitMQ's default consumer timeout of 30 minutes,
+    /// because a timeout would count as a failed delivery.
     package static let maxHoldTime: Duration = .seconds(25 * 60)
 
     /// The limit that RabbitMQ 4 gives a quorum queue that sets none.
     package static let defaultDeliveryLimit = 20
-    /// A delivery limit that counts as none on every release. The usual -1 is unsafe while any node runs RabbitMQ 3.13, which
-    /// then deletes a message at its first return.
+    /// A delivery limit so high that it means "no limit" on every release. The usual -1 is unsafe while any node runs
+    /// RabbitMQ 3.13, which then deletes a message at its first return.
     package static let unreachableDeliveryLimit = 1_000_000_000
     /// Dead letters are followed through at most this many queues.
     private static let maxHops = 8
+    /// How many of the queues that get a dead letter are checked for whether they keep it.
+    private static let maxCheckedTargets = 2
 
     /// The arguments (without `x-`) and policy keys that are taken into account below, or that affect no message.
     private static let knownSettings: Set<String> = [
@@ -95,7 +98,7 @@ package struct QueueBehaviour: Sendable {
     /// Whether a consumer would make the broker delete the queue when it leaves. Then it must be read with `basic.get`.
     package var isAutoDelete: Bool { queue.autoDelete != false }
 
-    /// Whether one is set. It may not exist, or lead nowhere.
+    /// Whether a dead-letter exchange is set. It may not exist, or may lead to no queue.
     package var hasDeadLetterExchange: Bool { rules.deadLetterExchange != nil }
 
     // MARK: Held and returned
@@ -108,11 +111,8 @@ package struct QueueBehaviour: Sendable {
         // With statistics, RabbitMQ 4 reports the limit itself.
         let hasDefault = queue.deliveryLimit == nil && broker.mayRun(atLeast: 4, 0)
         let configured = declared ?? (hasDefault ? Self.defaultDeliveryLimit : nil)
-        guard let limit = [configured, queue.deliveryLimit].compactMap({ $0 }).filter({ $0 >= 0 }).min(),
-            limit < Self.unreachableDeliveryLimit
-        else {
-            return nil
-        }
+        let limits = [configured, queue.deliveryLimit].compactMap { $0 }.filter { $0 >= 0 }
+        guard let limit = limits.min(), limit < Self.unreachableDeliveryLimit else { return nil }
         guard broker.product == .rabbitMQ, broker.mayRun(atLeast: 4, 3) else { return (limit, .everyReturn) }
         // Until all members have run 4.3, even a 4.3 leader counts `basic.nack`.
         return (limit, broker.member(before: 4, 3).map { .olderMember(node: $0, release: $1) } ?? .lostConnections)
@@ -137,7 +137,8 @@ package struct QueueBehaviour: Sendable {
     package func hazards(returning message: Message = Message(), heldSince since: Int?) -> [Hazard] {
         var found = unknowns
         if let (limit, counting) = deliveryLimit {
-            // Under the default limit of RabbitMQ 4.3 a message is hardly ever one lost connection from its end.
+            // With the default limit of RabbitMQ 4.3, it is very unlikely that one more lost connection drops a
+            // message.
             let isLikely = counting != .lostConnections || limit < Self.defaultDeliveryLimit
             // findings/upgrade-hides-delivery-count.sh
             let count = message.deliveryCount.map { counting == .lostConnections ? $0 : max($0, message.acquiredCount) }
@@ -150,11 +151,12 @@ package struct QueueBehaviour: Sendable {
         if let ttl = ttl(of: message) {
             let notBefore = message.arrivedAfter.map { min($0, since) + ttl / 1_000 }
             let end = since + Int(Self.maxHoldTime.components.seconds) + Hazard.clockMargin
-            if notBefore ?? 0 <= end { found.append(.expiry(milliseconds: ttl, notBefore: notBefore)) }
+            if (notBefore ?? 0) <= end { found.append(.expiry(milliseconds: ttl, notBefore: notBefore)) }
         }
         // Without consumers the queue would have dropped the same messages anyway, provided that returned ones keep their
         // place. A quorum queue without a delivery limit puts them at its end.
-        if rules.dropsHead, queue.consumers != 0 || isQuorum && deliveryLimit == nil {
+        var requeuesAtTail: Bool { isQuorum && deliveryLimit == nil }
+        if rules.dropsHead, queue.consumers != 0 || requeuesAtTail {
             found.append(.overflow(maxLength: rules.maxBytes == nil ? rules.maxLength : nil))
         }
         if let deletion, queue.consumers != 0 { found.append(deletion) }
@@ -164,8 +166,11 @@ package struct QueueBehaviour: Sendable {
     /// Whether dead letters are likely to arrive with more failed deliveries than a limit: they come from a queue whose own
     /// limit is no lower, or the limit is low enough for a few rejections.
     private func expectsDeadLetters(over limit: Int) -> Bool {
-        (topology?.possibleDeadLetterSources(of: queue.name) ?? []).contains {
-            limit < Self.defaultDeliveryLimit || topology?.behaviour(of: $0)?.deliveryLimit?.limit ?? -1 >= limit
+        let sources = topology?.possibleDeadLetterSources(of: queue.name) ?? []
+        return sources.contains { source in
+            if limit < Self.defaultDeliveryLimit { return true }
+            let sourceLimit = topology?.behaviour(of: source)?.deliveryLimit?.limit ?? -1
+            return sourceLimit >= limit
         }
     }
 
@@ -176,7 +181,7 @@ package struct QueueBehaviour: Sendable {
 
     // MARK: Added
 
-    /// Nil if the queue takes any number of messages.
+    /// The length limits of the queue; nil if it accepts any number of messages.
     package var capacity: Capacity? {
         var capacity = Capacity(maxLength: rules.maxLength, maxBytes: rules.maxBytes, dropsHead: rules.dropsHead)
         capacity.dropsAtOnce = rules.messageTTL == 0 && !hasDeadLetterExchange
@@ -192,8 +197,8 @@ package struct QueueBehaviour: Sendable {
         return capacity
     }
 
-    /// How a message that is published to the queue could end up in no queue although no consumer has had it. The
-    /// ``capacity`` is not among these.
+    /// The ways in which a message that is published to the queue could be lost before any consumer gets it. Exceeding
+    /// the ``capacity`` is not included.
     package func losses(adding message: Message = Message()) -> [Hazard] {
         var message = message
         // RabbitMQ 4 ignores the `x-death` that a publisher sends.
@@ -237,7 +242,7 @@ package struct QueueBehaviour: Sendable {
         let targets = route.queues.lazy.filter {
             route.certainQueues.contains($0) && !letter.deadLetteredBy.contains($0)
         }
-        return targets.prefix(2).contains { name in
+        return targets.prefix(Self.maxCheckedTargets).contains { name in
             guard let next = topology?.behaviour(of: name) else { return false }
             return next.capacity == nil && next.losses(entering: letter, hops: hops + 1).isEmpty
         }
@@ -253,11 +258,12 @@ package struct QueueBehaviour: Sendable {
     private func ttl(of message: Message) -> Int? { [rules.messageTTL, message.ttl].compactMap { $0 }.min() }
 
     private var deletion: Hazard? {
-        queue.autoDelete == true || queue.exclusive == true
-            ? .deletion(afterMilliseconds: 0) : rules.expires.map { .deletion(afterMilliseconds: $0) }
+        if queue.autoDelete == true || queue.exclusive == true { return .deletion(afterMilliseconds: 0) }
+        return rules.expires.map { .deletion(afterMilliseconds: $0) }
     }
 
-    /// Brokers and their plugins read only arguments that begin with `x-`.
+    /// The settings and releases whose effect is not known here. Arguments without `x-` are ignored, as brokers and
+    /// their plugins ignore them.
     private var unknowns: [Hazard] {
         let arguments = queue.arguments.keys.filter {
             $0.hasPrefix("x-") && !Self.knownSettings.contains(String($0.dropFirst(2)))

@@ -4,6 +4,12 @@ import WarrenManagementModel
 struct QueueReleases: Sendable {
     private typealias Release = (major: Int, minor: Int)
 
+    /// The releases whose behaviour has been measured, or read in their source.
+    private static let oldestRabbitMQ: Release = (3, 10)
+    private static let newestRabbitMQ: Release = (4, 3)
+    private static let oldestLavinMQ: Release = (2, 0)
+    private static let newestLavinMQ: Release = (2, 9)
+
     let product: EndpointCapabilities.Product
     private let title: String
     /// The version of the node that answers.
@@ -26,14 +32,18 @@ struct QueueReleases: Sendable {
         return (parts[0], parts[1])
     }
 
+    private static func isVersion(_ version: String, from oldest: Release, to newest: Release) -> Bool {
+        oldest <= release(version) && release(version) <= newest
+    }
+
     private var knownVersions: [String] { [version] + members.compactMap(\.version) }
 
-    /// Whether this is a RabbitMQ of which a node is known to run that release or a later one.
+    /// Whether the broker is RabbitMQ and any node is known to run that release or a later one.
     func mayRun(atLeast major: Int, _ minor: Int) -> Bool {
         product == .rabbitMQ && knownVersions.contains { Self.release($0) >= (major, minor) }
     }
 
-    /// Whether this is a RabbitMQ of which a node is known to run an earlier release.
+    /// Whether the broker is RabbitMQ and any node is known to run an earlier release.
     func mayRun(before major: Int, _ minor: Int) -> Bool {
         product == .rabbitMQ && knownVersions.contains { Self.release($0) < (major, minor) }
     }
@@ -47,11 +57,15 @@ struct QueueReleases: Sendable {
     /// The name of a release whose behaviour has not been measured or read; nil if all are known.
     var unknown: String? {
         switch product {
-        case .warren: nil
+        case .warren: return nil
         case .rabbitMQ:
-            knownVersions.first { Self.release($0) < (3, 10) || Self.release($0) > (4, 3) }.map { "RabbitMQ \($0)" }
-        case .lavinMQ: Self.release(version) < (2, 0) || Self.release(version) > (2, 9) ? title : nil
-        case .other: title
+            let untested = knownVersions.first {
+                !Self.isVersion($0, from: Self.oldestRabbitMQ, to: Self.newestRabbitMQ)
+            }
+            return untested.map { "RabbitMQ \($0)" }
+        case .lavinMQ:
+            return Self.isVersion(version, from: Self.oldestLavinMQ, to: Self.newestLavinMQ) ? nil : title
+        case .other: return title
         }
     }
 }

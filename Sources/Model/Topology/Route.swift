@@ -1,6 +1,6 @@
 package import WarrenManagementModel
 
-/// A routing key as it travels. AMQP does not require it to be valid UTF-8.
+/// A routing key as it is on the wire. AMQP does not require it to be valid UTF-8.
 package typealias RoutingKey = [UInt8]
 
 /// The queues that a message reaches from an exchange, through exchange bindings and alternate exchanges.
@@ -32,9 +32,10 @@ package struct Route: Hashable, Sendable {
     ///   - keys: Its routing key and the keys in its `CC` and `BCC` headers; nil stands for any message.
     ///   - headers: Its headers; nil stands for any.
     ///   - limit: The search ends at this many queues, or at twice as many exchanges.
-    ///   - follow: Is told of each step that the message may take.
-    ///   - exchange: Looks an exchange up by its name.
-    /// - Throws: Whatever the two look-ups throw.
+    ///   - follow: Called for each step that the message may take.
+    ///   - exchange: Looks up an exchange by its name.
+    ///   - hasQueue: Tells whether a queue exists.
+    /// - Throws: Whatever `exchange` and `hasQueue` throw.
     package init<Failure>(
         from start: String, keys: [RoutingKey]?, headers: [String: JSONValue]? = nil, limit: Int = .max,
         follow: (Step) -> Void = { _ in },
@@ -44,8 +45,8 @@ package struct Route: Hashable, Sendable {
         var seenExchanges = [start.exact: true]
         var seenQueues: Set<ExactName> = []
         func visit(exchange name: String, isCertain: Bool) {
-            // An exchange is visited a second time if a certain way to it turns up.
-            guard seenExchanges[name.exact].map({ !$0 && isCertain }) ?? true else { return }
+            // An exchange is visited a second time if a definite path to it is found after a possible one.
+            if let wasCertain = seenExchanges[name.exact], wasCertain || !isCertain { return }
             seenExchanges[name.exact] = isCertain
             waiting.append((name, isCertain))
         }

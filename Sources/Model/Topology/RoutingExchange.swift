@@ -9,9 +9,9 @@ package final class RoutingExchange: Sendable {
     package let type: String
     /// Its alternate exchange, from its arguments or its policy.
     package let alternate: String?
-    /// To queues and to other exchanges.
+    /// Its bindings to queues and to other exchanges.
     package let bindings: [BindingInfo]
-    /// Built on first use, because most exchanges of a large broker are never asked.
+    /// The index is built on first use, because most exchanges of a large broker are never queried.
     private let index = Mutex<BindingIndex?>(nil)
 
     private static let builtInTypes = ["direct", "topic", "fanout", "headers"]
@@ -53,19 +53,28 @@ package final class RoutingExchange: Sendable {
         return groups.lazy.flatMap { [bindings] group in group.places.lazy.map { (bindings[$0], group.isCertain) } }
     }
 
-    /// The rules of a headers exchange (https://www.rabbitmq.com/docs/exchanges#headers). An argument without a value asks only
-    /// that the header is there.
+    /// The rules of a headers exchange (https://www.rabbitmq.com/docs/exchanges#headers). An argument without a value
+    /// only requires the header to be present.
     private static func binding(_ arguments: [String: JSONValue], matches headers: [String: JSONValue]) -> Bool {
         let mode = arguments["x-match"]?.stringValue ?? "all"
-        let results = arguments.filter { $0.key != "x-match" && (mode.hasSuffix("-with-x") || !$0.key.hasPrefix("x-")) }
+        let comparesXHeaders = mode.hasSuffix("-with-x")
+        func isCompared(_ name: String) -> Bool {
+            guard name != "x-match" else { return false }
+            return comparesXHeaders || !name.hasPrefix("x-")
+        }
+        let results = arguments.filter { isCompared($0.key) }
             .map { name, value in value == .null ? headers[name] != nil : headers[name] == value }
         return mode.hasPrefix("any") ? results.contains(true) : !results.contains(false)
     }
 
-    /// The one routing key that a binding lets through; nil if it takes several.
+    /// The only routing key that a binding matches; nil if it matches several.
     func onlyKey(of binding: BindingInfo) -> String? {
         let isLiteral = !BindingIndex.words(of: Array(binding.routingKey.utf8)).contains(where: BindingIndex.isWildcard)
-        return type == "direct" || type == "topic" && isLiteral ? binding.routingKey : nil
+        switch type {
+        case "direct": return binding.routingKey
+        case "topic" where isLiteral: return binding.routingKey
+        default: return nil
+        }
     }
 }
 
@@ -77,7 +86,7 @@ private struct BindingIndex {
         var next: [Word: Int] = [:]
         /// The bindings whose keys end here.
         var bindings: [Int] = []
-        /// Whether `#` leads here, which takes any number of words.
+        /// Whether this branch is reached through `#`, which matches any number of words.
         var takesAny = false
     }
 
@@ -134,7 +143,7 @@ private struct BindingIndex {
 
     private func path(_ key: RoutingKey) -> [Word] { isTopic ? Self.words(of: key) : [key[...]] }
 
-    /// Adds the branches behind `#`, which may take no word.
+    /// Adds the branches that follow a `#`, because `#` also matches zero words.
     private func withEmptyMatches(_ places: [Int]) -> Set<Int> {
         var all = Set(places)
         guard isTopic else { return all }

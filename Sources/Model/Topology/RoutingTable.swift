@@ -3,7 +3,7 @@ package import WarrenManagementModel
 
 /// The exchanges, bindings and queue names of a broker or of a definitions file: all that is needed to find a ``Route``.
 package struct RoutingTable: Sendable {
-    /// By virtual host and name.
+    /// The exchanges by virtual host and name.
     package let exchanges: [ObjectID: RoutingExchange]
     /// The bindings that lead to each queue, without those of the default exchange.
     package let bindingsToQueue: [QueueID: [BindingInfo]]
@@ -22,7 +22,7 @@ package struct RoutingTable: Sendable {
         bindingsToQueue = Dictionary(grouping: bindings.filter { $0.destinationType == .queue }, by: \.destinationID)
     }
 
-    /// The default exchange always exists.
+    /// Whether an exchange exists. The default exchange always does.
     package func hasExchange(_ id: ObjectID) -> Bool { id.name.isEmpty || exchanges[id] != nil }
 
     /// See ``Route/init(from:keys:headers:limit:follow:exchange:hasQueue:)``.

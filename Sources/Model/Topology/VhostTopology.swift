@@ -2,11 +2,14 @@ package import WarrenManagementModel
 
 /// The queues, exchanges and bindings of one virtual host at one moment.
 package final class VhostTopology: Sendable {
+    /// The search for the route of a dead letter ends at this many queues.
+    private static let maxDeadLetterTargets = 100
+
     /// Queues of other virtual hosts are left out.
     package let vhost: String
     private let broker: EndpointCapabilities
     private let routing: RoutingTable
-    /// With their effective policy definitions.
+    /// The queues with their effective policy definitions.
     private let queues: [ExactName: QueueInfo]
 
     /// Applies the policies to the queues and exchanges, as this release of the broker does.
@@ -18,14 +21,12 @@ package final class VhostTopology: Sendable {
         self.vhost = vhost
         self.broker = broker
         routing = RoutingTable(queues: queues.map(\.id), exchanges: exchanges, bindings: bindings, policies: index)
-        self.queues = Dictionary(
-            queues.filter { $0.vhost.exact == vhost.exact }.map { ($0.name.exact, index.applied(to: $0)) }
-        ) {
-            $1
-        }
+        let ownQueues = queues.filter { $0.vhost.exact == vhost.exact }
+        self.queues = Dictionary(ownQueues.map { ($0.name.exact, index.applied(to: $0)) }) { _, last in last }
     }
 
-    /// Reads the lists side by side, without statistics.
+    /// Reads the lists of a virtual host concurrently, without statistics.
+    /// - Throws: If one of the lists cannot be read.
     package static func read(_ vhost: String, at endpoint: any Inspecting) async throws(EndpointError) -> VhostTopology
     {
         let broker = try await endpoint.capabilities()
@@ -44,17 +45,17 @@ package final class VhostTopology: Sendable {
     /// Whether the user is an administrator, or the broker has no users.
     package var isAdministrator: Bool { broker.user?.has(.administrator) != false }
 
-    /// Nil if there is no such queue.
+    /// What a queue does with messages; nil if there is no such queue.
     package func behaviour(of queue: ExactName) -> QueueBehaviour? {
         queues[queue].map { QueueBehaviour($0, on: broker, in: self) }
     }
 
-    /// Nil if there is no such exchange, and possibly for the default exchange.
+    /// The exchange with this name; nil if there is none. The default exchange may be missing too.
     package func exchange(_ name: String) -> ExchangeInfo? {
         routing.exchanges[ObjectID(vhost: vhost, name: name)]?.info
     }
 
-    /// Nil keys stand for any message.
+    /// The route of a message with these routing keys. Pass nil for any message.
     package func route(from exchange: String, keys: [RoutingKey]?) -> Route {
         routing.route(from: ObjectID(vhost: vhost, name: exchange), keys: keys)
     }
@@ -89,12 +90,10 @@ package final class VhostTopology: Sendable {
     /// Where the dead letters of a queue go, for each key that they may have; nil if it has no dead-letter exchange.
     package func deadLetterRoutes(of name: String) -> (exchange: String, routes: [Route])? {
         guard let rules = rules(of: name), let exchange = rules.deadLetterExchange else { return nil }
-        return (
-            exchange,
-            routing.deadLetterRoutes(
-                of: QueueID(vhost: vhost, name: name), exchange: exchange, key: rules.deadLetterKey, limit: 100
-            ).map(\.route)
-        )
+        let routes = routing.deadLetterRoutes(
+            of: QueueID(vhost: vhost, name: name), exchange: exchange, key: rules.deadLetterKey,
+            limit: Self.maxDeadLetterTargets)
+        return (exchange, routes.map(\.route))
     }
 
     package func rules(of name: String) -> QueueRules? { queues[name.exact].map { QueueRules($0) } }
@@ -128,8 +127,8 @@ package final class VhostTopology: Sendable {
         case dropped
     }
 
-    /// Compares the dead-letter routes of two messages in a queue, through every queue that passes their keys on. If the old
-    /// keys are not known, only a drop can be told.
+    /// Compares the dead-letter routes of two messages in a queue, through every queue that passes their keys on. If
+    /// the old keys are not known, only a drop can be detected.
     package func deadLetterChange(in start: ExactName, from old: [RoutingKey]?, to new: [RoutingKey])
         -> DeadLetterChange
     {
@@ -158,16 +157,18 @@ package final class VhostTopology: Sendable {
         var waiting = [start]
         var seen = Set([start.queue.name.exact])
         while let queue = waiting.popLast() {
-            guard let (any, keys) = queue.deadLetterRoute(keys: nil), keys == nil else { continue }
-            let named = queue.deadLetterRoute(keys: [key])?.route.queues ?? []
-            if !any.isComplete || !any.isExact && !named.isEmpty && any.queues.count > 1 { return true }
-            waiting += any.queues.filter { seen.insert($0).inserted }.compactMap(behaviour(of:))
+            guard let (anyRoute, keys) = queue.deadLetterRoute(keys: nil), keys == nil else { continue }
+            let reachedByName = queue.deadLetterRoute(keys: [key])?.route.queues ?? []
+            guard anyRoute.isComplete else { return true }
+            let keyChoosesQueue = !anyRoute.isExact && anyRoute.queues.count > 1
+            if keyChoosesQueue, !reachedByName.isEmpty { return true }
+            waiting += anyRoute.queues.filter { seen.insert($0).inserted }.compactMap(behaviour(of:))
         }
         return false
     }
 
-    /// The queues and exchanges from which messages may reach some queues or exchanges, by bindings, as unroutable
-    /// messages or as dead letters. These themselves are included.
+    /// The queues and exchanges from which messages may reach the named ones: through bindings, as unroutable messages
+    /// or as dead letters. The result includes the named ones.
     package func upstream(of names: [String], areQueues: Bool) -> (queues: Set<ExactName>, exchanges: Set<ExactName>) {
         struct Object: Hashable {
             @ExactName var name: String
@@ -195,8 +196,11 @@ package final class VhostTopology: Sendable {
 }
 
 extension QueueBehaviour {
-    /// Reads a queue that messages are taken from, with the releases of its members. `topology` is that of its virtual
-    /// host; without it, that is read only if dead letters matter: those that the queue sends, or those that it receives.
+    /// Reads a queue that messages are taken from, with the releases of its members.
+    ///
+    /// `topology` is that of the queue's virtual host. If it is nil, the topology is read only if dead letters that the
+    /// queue sends or receives matter.
+    /// - Throws: ``EndpointError/notFound(_:)`` if there is no such queue, or the error of any other failed request.
     package static func read(
         _ id: QueueID, at endpoint: any Inspecting, in topology: VhostTopology? = nil
     ) async throws(EndpointError) -> QueueBehaviour {

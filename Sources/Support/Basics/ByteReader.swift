@@ -9,8 +9,8 @@ public enum ByteOrder {
 ///     var reader = ByteReader(payload)
 ///     guard let epoch = reader.uint64(), let flags = reader.uint8() else { return nil }
 ///
-/// Safe for any input: a read returns nil, and uses no bytes, if too few are left. The bytes must stay valid while the
-/// reader is in use.
+/// It is safe for any input: if too few bytes are left, a read returns nil and consumes nothing. The bytes must stay
+/// valid while the reader is in use.
 @frozen
 public struct ByteReader {
     @usableFromInline var next: UnsafeRawPointer
@@ -37,7 +37,7 @@ public struct ByteReader {
     /// The bytes that are not read yet.
     @inlinable public var rest: UnsafeRawBufferPointer { UnsafeRawBufferPointer(start: next, count: left) }
 
-    /// The next bytes, in place; nil also for a negative count.
+    /// Returns the next `count` bytes without copying them, or nil if too few are left or `count` is negative.
     @inlinable @inline(__always)
     public mutating func bytes(_ count: Int) -> UnsafeRawBufferPointer? {
         guard count >= 0, left >= count else { return nil }
@@ -47,7 +47,7 @@ public struct ByteReader {
         return UnsafeRawBufferPointer(start: start, count: count)
     }
 
-    /// A number that takes as many bytes as its type.
+    /// Reads an integer of the size of its type.
     @inlinable @inline(__always)
     public mutating func integer<Integer: FixedWidthInteger & BitwiseCopyable>(_ order: ByteOrder) -> Integer? {
         let size = MemoryLayout<Integer>.size

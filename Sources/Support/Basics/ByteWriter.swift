@@ -4,7 +4,7 @@
 ///     writer.write(epoch)
 ///     writer.write(flags)
 ///
-/// Only builds with assertions check that the fields fit, because every delivery is written this way.
+/// Only builds with assertions check that the fields fit, because this runs for every delivery.
 @frozen
 public struct ByteWriter {
     @usableFromInline var next: UnsafeMutableRawPointer
@@ -50,7 +50,7 @@ public struct ByteWriter {
     }
 }
 
-/// For records whose size is not known ahead.
+/// Writing records whose size is not known in advance.
 extension [UInt8] {
     /// Appends a number, little-endian.
     @inlinable

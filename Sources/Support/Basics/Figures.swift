@@ -30,7 +30,8 @@ package enum Figures {
 
     /// A rate per second with its sign: "+120", "-3.0", "0".
     package static func signedRate(_ value: Double) -> String {
-        value < 0 ? "-" + rate(-value) : (value > 0 ? "+" : "") + rate(value)
+        if value < 0 { return "-" + rate(-value) }
+        return (value > 0 ? "+" : "") + rate(value)
     }
 
     /// A size in bytes, in units of 1024: "212M", "1.0G".
@@ -46,7 +47,8 @@ package enum Figures {
         return (scaled < 9.95 ? decimal(scaled) : String(Int(scaled.rounded()))) + suffix
     }
 
-    /// A size in bytes that comes as floating point; 0 if it is negative or no number.
+    /// A size in bytes that is given as a floating-point number, such as a rate. A negative or non-finite one counts as
+    /// 0.
     package static func octets(_ value: Double?) -> String {
         bytes(value.map { $0.isFinite && $0 > 0 ? Int(min($0, 1e15)) : 0 })
     }
@@ -64,11 +66,16 @@ package enum Figures {
         }
     }
 
-    /// The same without decimals, and rounded down so that it is a lower bound: "4s", "12m".
+    /// Like ``age(_:)``, but without decimals, and rounded down so that it is a lower bound: "4s", "12m".
     package static func wholeAge(_ span: Duration) -> String {
         let seconds = max(0, span.components.seconds)
         let (size, unit): (Int64, String) =
-            seconds < 100 ? (1, "s") : seconds < 6_000 ? (60, "m") : seconds < 172_800 ? (3_600, "h") : (86_400, "d")
+            switch seconds {
+            case ..<100: (1, "s")
+            case ..<6_000: (60, "m")
+            case ..<172_800: (3_600, "h")
+            default: (86_400, "d")
+            }
         return "\(min(seconds / size, 999))\(unit)"
     }
 
@@ -78,7 +85,7 @@ package enum Figures {
         return "\(Int((max(0, share) * 100).rounded()))"
     }
 
-    /// A count that comes as floating point.
+    /// A count that is given as a floating-point number, rounded to the nearest integer.
     package static func whole(_ value: Double?) -> String {
         count(value.map { Int(exactly: $0.rounded()) ?? Int.max })
     }
@@ -116,7 +123,7 @@ package enum Figures {
     }
 }
 
-/// Both values; nil if one is missing.
+/// Returns both values, or nil if either is missing.
 @inlinable package func both<First, Second>(_ first: First?, _ second: Second?) -> (First, Second)? {
     guard let first, let second else { return nil }
     return (first, second)

@@ -1,7 +1,7 @@
 /// Finds the word that the user meant by a mistyped one.
 package enum Spelling {
-    /// The known word that is nearest to a typed one; nil if none is near. Of equally near words the first in the
-    /// alphabet is returned.
+    /// The known word that is nearest to a typed one, or nil if none is near. If several are equally near, the first in
+    /// alphabetical order is returned.
     ///
     /// A word of three to five letters may have one mistake, and a longer word two. A mistake is a letter that is
     /// missing, extra or wrong, or two neighbours that are swapped. Letter case does not count.

@@ -9,15 +9,15 @@ static uint32_t tables[8][256];
 static pthread_once_t prepared = PTHREAD_ONCE_INIT;
 
 static void prepare(void) {
-    for (uint32_t octet = 0; octet < 256; octet++) {
-        uint32_t crc = octet;
+    for (uint32_t byte = 0; byte < 256; byte++) {
+        uint32_t crc = byte;
         for (int bit = 0; bit < 8; bit++) crc = crc & 1 ? crc >> 1 ^ POLYNOMIAL : crc >> 1;
-        tables[0][octet] = crc;
+        tables[0][byte] = crc;
     }
     for (int slice = 1; slice < 8; slice++) {
-        for (int octet = 0; octet < 256; octet++) {
-            uint32_t before = tables[slice - 1][octet];
-            tables[slice][octet] = before >> 8 ^ tables[0][before & 0xFF];
+        for (int byte = 0; byte < 256; byte++) {
+            uint32_t before = tables[slice - 1][byte];
+            tables[slice][byte] = before >> 8 ^ tables[0][before & 0xFF];
         }
     }
 }

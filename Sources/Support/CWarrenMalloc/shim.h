@@ -1,5 +1,5 @@
-// The allocator's own settings, which Swift's module of the C library leaves out. Other allocators than glibc's have none
-// of them, and nothing is set.
+// The settings of glibc's allocator, which Swift's module of the C library leaves out. With any other allocator, these
+// functions do nothing.
 #pragma once
 #include <stdlib.h>
 

@@ -56,7 +56,7 @@ static const uint32_t warren_wheel_up = BUTTON4_PRESSED;
 static const uint32_t warren_wheel_down = BUTTON5_PRESSED;
 static const uint32_t warren_released = BUTTON1_RELEASED | BUTTON2_RELEASED | BUTTON3_RELEASED;
 
-// tigetstr answers (char *)-1 where the name is no string capability.
+// tigetstr returns (char *)-1 if the name is not a string capability.
 static inline const char *warren_capability(const char *name) {
     const char *value = tigetstr(name);
     return value == (const char *)-1 ? NULL : value;
@@ -73,8 +73,8 @@ struct warren_cell {
     int32_t width;
 };
 
-// Writes cells of one row to the standard window. A letter whose width the C library sees otherwise would shift
-// the rest of the row: question marks take its place.
+// Writes the cells of one row to the standard window. A character for which the C library assumes a different width is
+// replaced by question marks, because it would shift the rest of the row.
 static inline void warren_write_cells(int row, int column, const struct warren_cell *cells, int count) {
     enum { CHUNK = 128 };
     cchar_t buffer[CHUNK];
@@ -104,7 +104,8 @@ static inline void warren_write_cells(int row, int column, const struct warren_c
 
 // -- Signals
 
-// Installs a handler that runs once at a time (on the alternate stack of a thread that has one); keeps the old one.
+// Installs a handler that cannot interrupt itself, and that runs on the thread's alternate stack if there is one. The
+// previous action is stored in `old`.
 static inline int warren_handle_signal(int signal, void (*handler)(int), struct sigaction *old) {
     struct sigaction action;
     memset(&action, 0, sizeof action);
@@ -123,7 +124,7 @@ static inline int warren_default_signal(int signal, struct sigaction *old) {
     return sigaction(signal, &action, old);
 }
 
-// The size of the terminal behind a descriptor; 0 when it has none.
+// Gets the size of the terminal that a descriptor refers to. Returns 0 if it has no size.
 static inline int warren_window_size(int descriptor, int *columns, int *rows) {
     struct winsize size;
     if (ioctl(descriptor, TIOCGWINSZ, &size) != 0 || size.ws_col == 0 || size.ws_row == 0) return 0;

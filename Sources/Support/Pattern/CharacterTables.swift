@@ -1,11 +1,14 @@
 import CWarrenPCRE2
 
-/// Tells PCRE2 which bytes are letters, and their other case. The Erlang of RabbitMQ 3.10 reads a byte above ASCII as
-/// Latin-1, so `^\w` matches "é", whose first byte is that of "Ã". PCRE2's own tables know only ASCII.
+/// Tells PCRE2 which bytes are letters, and what their other case is. The Erlang runtime of RabbitMQ 3.10 reads a byte
+/// above ASCII as Latin-1, so `^\w` matches "é", whose first byte is that of "Ã". PCRE2's own tables cover only ASCII.
 enum CharacterTables {
-    /// Where the parts of the tables begin (pcre2_maketables(3); `pcre2_chartables.c` shows them). The two tables of
-    /// cases and the table of types have a byte for each character. Each of ten classes has a bit for each.
-    private static let (lowerCase, otherCase, classes, types) = (0, 256, 512, 832)
+    // The offsets of the four tables (pcre2_maketables(3); `pcre2_chartables.c` shows them). The table of classes has
+    // ten bitmaps with one bit per character. The other tables have one byte per character.
+    private static let lowerCase = 0
+    private static let otherCase = 256
+    private static let classes = 512
+    private static let types = 832
 
     /// A compile context with the tables. Compiling only reads the context.
     nonisolated(unsafe) static let latin1: OpaquePointer = {
@@ -27,7 +30,7 @@ enum CharacterTables {
         return context
     }()
 
-    /// An ASCII character of the same classes as a byte, and the byte's other case.
+    /// Returns an ASCII character that is in the same classes as `byte`, and the other case of `byte`.
     private static func describe(_ byte: Int) -> (model: Int, otherCase: Int) {
         let control = 0x01
         let sign = 0x21

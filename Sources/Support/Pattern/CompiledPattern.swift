@@ -8,6 +8,9 @@ final class CompiledPattern: @unchecked Sendable {
     /// The bytes that PCRE2 saves at each point of backtracking. They grow with the number of groups.
     let frameSize: Int
 
+    /// How many characters of a pattern may be respelled. Each one costs another compilation.
+    private static let maxRespellings = 32
+
     /// The errors that depend on a limit, on an option, or on the release of PCRE2.
     private static let localErrors = [
         PCRE2_ERROR_PATTERN_TOO_LARGE, PCRE2_ERROR_PARENTHESES_NEST_TOO_DEEP, PCRE2_ERROR_LOOKBEHIND_NOT_FIXED_LENGTH,
@@ -23,7 +26,8 @@ final class CompiledPattern: @unchecked Sendable {
         var bytes = Array(written.utf8)
         // `Matcher` counts the callouts. `\C` can split a letter, after which a match is undefined (pcre2pattern(3)).
         let code = try Self.compile(&bytes, options: options | PCRE2_AUTO_CALLOUT | PCRE2_NEVER_BACKSLASH_C)
-        var (heapLimit, frameSize): (UInt32, Int) = (0, 0)
+        var heapLimit: UInt32 = 0
+        var frameSize = 0
         // Under a pattern's own heap limit, the result would depend on the memory that earlier matches left behind.
         guard pcre2_pattern_info_8(code, UInt32(PCRE2_INFO_HEAPLIMIT), &heapLimit) == PCRE2_ERROR_UNSET else {
             pcre2_code_free_8(code)
@@ -41,17 +45,17 @@ final class CompiledPattern: @unchecked Sendable {
         let writtenCount = bytes.count
         var respelled = 0
         while true {
-            var (error, offset): (Int32, Int) = (0, 0)
+            var error: Int32 = 0
+            var offset = 0
             // The added zero gives the empty pattern an address.
             let code = pcre2_compile_8(bytes + [0], bytes.count, options, &error, &offset, CharacterTables.latin1)
             if let code { return code }
             respelled += 1
-            // Each respelled character costs another compilation.
-            if respelled <= 32, respell(&bytes, after: error, at: offset) { continue }
-            var words = [UInt8](repeating: 0, count: 256)
-            let count = pcre2_get_error_message_8(error, &words, 256)
+            if respelled <= maxRespellings, respell(&bytes, after: error, at: offset) { continue }
+            var message = [UInt8](repeating: 0, count: 256)
+            let count = pcre2_get_error_message_8(error, &message, 256)
             throw Pattern.Invalid(
-                problem: String(decoding: words.prefix(max(0, Int(count))), as: UTF8.self),
+                problem: String(decoding: message.prefix(max(0, Int(count))), as: UTF8.self),
                 offset: max(0, offset - (bytes.count - writtenCount)), isOnlyHere: localErrors.contains(error))
         }
     }
@@ -60,7 +64,7 @@ final class CompiledPattern: @unchecked Sendable {
     /// Definitions and data directories have such patterns, so this escapes the character. Returns false for any other
     /// error.
     private static func respell(_ bytes: inout [UInt8], after error: Int32, at offset: Int) -> Bool {
-        // Releases of PCRE2 differ in whether the offset is at the character or behind it.
+        // Releases of PCRE2 differ in whether the offset points at the character or just after it.
         switch error {
         case PCRE2_ERROR_UNKNOWN_ESCAPE, PCRE2_ERROR_ESCAPE_INVALID_IN_CLASS:
             guard let slash = bytes.prefix(offset).lastIndex(of: UInt8(ascii: "\\")), slash + 1 < bytes.count,

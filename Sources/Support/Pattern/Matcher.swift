@@ -8,19 +8,19 @@ import Synchronization
 final class Matcher: @unchecked Sendable {
     /// The memory for backtracking in one match, in bytes.
     private static let maxMemory = 4 << 20
-    /// The matchers that no thread uses. They are kept, so that a match allocates nothing.
+    /// The matchers that are not in use. They are reused, so that a match allocates nothing.
     private static let idle = Mutex<[Matcher]>([])
 
     private let data = pcre2_match_data_create_8(1, nil)
     private let context = pcre2_match_context_create_8(nil)
     private var steps = 0
     private var limit = 0
-    /// The cost of a step without its item. PCRE2 copies a frame at each point of backtracking.
+    /// The fixed part of the cost of a step. It grows with the frame that PCRE2 copies at each backtracking point.
     private var baseCost = 1
 
     private init() {
         precondition(data != nil && context != nil, "out of memory")
-        // The depth limit and the count of steps end a match before these two, which replace the system's defaults.
+        // These two limits replace the system's defaults. The depth limit and the step count are always reached first.
         pcre2_set_heap_limit_8(context, UInt32(2 * Self.maxMemory / 1024))
         pcre2_set_match_limit_8(context, UInt32(4 * Pattern.maxSteps))
         pcre2_set_callout_8(
@@ -43,7 +43,13 @@ final class Matcher: @unchecked Sendable {
         let result = withExtendedLifetime(pattern) {
             pcre2_match_8(pattern.code, name, name.utf8.count, 0, 0, matcher.data, matcher.context)
         }
-        return (result >= 0 ? true : result == PCRE2_ERROR_NOMATCH ? false : nil, matcher.steps)
+        let answer: Bool? =
+            switch result {
+            case 0...: true
+            case PCRE2_ERROR_NOMATCH: false
+            default: nil
+            }
+        return (answer, matcher.steps)
     }
 
     private func step(_ block: UnsafeMutablePointer<pcre2_callout_block_8>) -> Int32 {

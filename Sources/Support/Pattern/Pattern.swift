@@ -13,10 +13,10 @@ import CWarrenPCRE2
 package struct Pattern: Hashable, Sendable {
     /// The longest pattern, in bytes.
     package static let maxLength = 4096
-    /// The most steps of one match. They take up to about ten milliseconds.
+    /// The maximum number of steps in one match. That many take up to about ten milliseconds.
     package static let maxSteps = 200_000
 
-    /// How a pattern compares.
+    /// Options that change how a pattern matches.
     package struct Options: OptionSet, Hashable, Sendable {
         /// PCRE2's bits.
         package let rawValue: UInt32
@@ -32,39 +32,39 @@ package struct Pattern: Hashable, Sendable {
 
     /// Why a text is refused as a pattern.
     package struct Invalid: Error, Hashable, Sendable, CustomStringConvertible {
-        /// In PCRE2's words.
+        /// What is wrong, usually as PCRE2's own error message.
         package let problem: String
-        /// In bytes from the start of the text.
+        /// The position of the problem, in bytes from the start of the text.
         package let offset: Int
-        /// Whether another broker may accept the text: it has other limits, or another release of PCRE2.
+        /// Whether another broker may accept the text, because it has other limits or another release of PCRE2.
         package let isOnlyHere: Bool
 
         /// "missing closing parenthesis at byte 1"
         package var description: String { "\(problem) at byte \(offset)" }
     }
 
-    /// A match has ended without an answer.
+    /// A match was stopped before it had a result.
     package struct LimitReached: Error, Hashable, Sendable, CustomStringConvertible {
         /// The pattern as it was written.
         package let pattern: String
         /// The name that the pattern was matched against.
         package let name: String
 
-        /// A clause that names both.
+        /// A clause that names the pattern and the name.
         package var description: String { "the pattern '\(pattern)' reached the limit of matching on '\(name)'" }
     }
 
     /// The steps that the matches of one task share, such as those that filter a list. Without a budget, many matches
     /// just below the limit would add up to minutes.
     package struct Budget: Sendable {
-        /// Each match adds so many steps, so that a usual pattern is enough for a list of any length.
+        /// Each match adds this many steps to the budget, so that an ordinary pattern can filter a list of any length.
         private static let stepsPerMatch = 2_000
 
         /// The steps of all matches so far.
         package private(set) var spent = 0
         private var granted: Int
 
-        /// The default takes some tenths of a second.
+        /// Spending the default budget takes a few tenths of a second.
         package init(steps: Int = 50 * Pattern.maxSteps) { granted = steps }
 
         /// Runs one match, which gets its limit and returns the steps that it took.

@@ -69,7 +69,7 @@ import WarrenManagementModel
     func longList(pageSize: Int, descending: Bool) throws {
         let many = (0..<500).map { number in
             var queue = QueueInfo(vhost: "/", name: "q\(number * 37 % 500)")
-            queue.messagesReady = number % 11 == 0 ? nil : number % 3 == 0 ? number : 0
+            if number % 11 != 0 { queue.messagesReady = number % 3 == 0 ? number : 0 }
             return queue
         }
         let paged = try (1...500 / pageSize + 1).flatMap { page in

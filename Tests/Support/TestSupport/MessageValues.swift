@@ -1,6 +1,6 @@
 internal import Foundation
 
-/// Messages with headers of every type, published and compared by pika, so that any changed octet is found.
+/// Messages with headers of every type, published and compared by pika, so that any changed byte is found.
 public struct MessageValues: Sendable {
     /// The result of comparing the messages.
     public struct Found: Decodable, Sendable {
@@ -8,7 +8,7 @@ public struct MessageValues: Sendable {
         public let missing: Int
         /// Number of messages that are there more than once.
         public let twice: Int
-        /// Number of messages that differ in any octet.
+        /// Number of messages that differ in any byte.
         public let changed: Int
         /// The first of these.
         public let first: String?

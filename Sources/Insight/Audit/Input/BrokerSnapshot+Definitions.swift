@@ -2,8 +2,10 @@ package import WarrenManagementModel
 import WarrenTopology
 
 extension BrokerSnapshot {
-    /// The broker that a file of definitions would make. Its defaults are those of the RabbitMQ that wrote the file, or
-    /// else of RabbitMQ 4.3. With `vhost` it has only that vhost; items that name no vhost are in it, or else in "/".
+    /// Describes the broker that importing a definitions file would produce. It has the defaults of the RabbitMQ that
+    /// wrote the file. If the file names no version, that is 3.13 when it has mirroring policies, and 4.3 otherwise.
+    ///
+    /// With `vhost`, only that vhost is included. Items that name no vhost are placed in it, or else in "/".
     package init(_ definitions: BrokerDefinitions, file: String, vhost only: String? = nil) {
         let mirrors = definitions.policies?.contains { $0.definition["ha-mode"] != nil } == true
         let version = definitions.rabbitVersion ?? (mirrors ? "3.13" : "4.3")
@@ -20,10 +22,10 @@ extension BrokerSnapshot {
             queue.durable = declared.durable
             queue.autoDelete = declared.autoDelete
             queue.arguments = declared.arguments
-            let usual = declared.durable && !declared.autoDelete ? defaults[queue.vhost.exact] ?? nil : nil
-            queue.type =
-                (declared.arguments["x-queue-type"]?.stringValue ?? declared.type ?? usual).map(
-                    QueueType.init(rawValue:)) ?? .classic
+            let mayUseDefaultType = declared.durable && !declared.autoDelete
+            let defaultType = mayUseDefaultType ? defaults[queue.vhost.exact] ?? nil : nil
+            let type = declared.arguments["x-queue-type"]?.stringValue ?? declared.type ?? defaultType
+            queue.type = type.map(QueueType.init(rawValue:)) ?? .classic
             queue.policy = index.matching(queue.id, PolicySubject(queueType: queue.type))?.name
             return queue
         }

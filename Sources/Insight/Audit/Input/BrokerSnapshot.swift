@@ -5,16 +5,16 @@ import WarrenTopology
 package struct BrokerSnapshot: Sendable {
     /// The broker's address, or the file's path.
     package var source: String
-    /// Product and version: they decide defaults, such as the delivery limit.
+    /// The product and its version, which determine defaults such as the delivery limit.
     var broker: EndpointCapabilities
     /// False for a file, which has no clients, messages and nodes.
     var isLive = true
     var queues: [QueueInfo] = []
     var exchanges: [ExchangeInfo] = []
     var bindings: [BindingInfo] = []
-    /// Operator policies too.
+    /// The policies and the operator policies.
     var policies: [PolicyInfo] = []
-    /// Nil if the user may not list them.
+    /// The consumers; nil if the user may not list them.
     var consumers: [ConsumerInfo]?
     var channels: [ChannelInfo] = []
     var nodes: [NodeInfo] = []
@@ -38,7 +38,8 @@ package struct BrokerSnapshot: Sendable {
     }
 
     /// Reads one vhost of a broker, or all that the user may see. It changes nothing, and sends one request at a time.
-    /// If the user may not list clients or nodes, the report says so; other errors are thrown.
+    /// If the user may not list clients or nodes, that is recorded as a gap.
+    /// - Throws: `forbidden` if the user has access to none of the vhosts, or the error of any other failed request.
     package static func read(_ endpoint: any Inspecting, vhost: String? = nil) async throws(EndpointError)
         -> BrokerSnapshot
     {
@@ -104,7 +105,7 @@ package struct BrokerSnapshot: Sendable {
         }
     }
 
-    /// A list that the audit can do without: a refusal becomes a gap.
+    /// Reads a list that the audit can do without. If the broker refuses it, that is recorded as a gap.
     mutating func optional<Value>(
         _ things: String, _ read: () async throws(EndpointError) -> Value
     ) async throws(EndpointError) -> Value? {

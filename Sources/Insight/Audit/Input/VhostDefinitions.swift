@@ -6,7 +6,7 @@ package struct VhostDefinitions: Sendable {
     package var queues: [QueueInfo]
     package var exchanges: [ExchangeInfo]
     package var bindings: [BindingInfo]
-    /// Operator policies too.
+    /// The policies and the operator policies.
     package var policies: [PolicyInfo]
     package var forwarders: Forwarders
 
@@ -24,7 +24,7 @@ package struct VhostDefinitions: Sendable {
     /// The warnings and critical findings that `before` does not have, or has with a lower severity. The worst come first.
     package func findings(addedSince before: VhostDefinitions, on broker: EndpointCapabilities) -> [Finding] {
         let known = Dictionary(before.findings(on: broker).map { ($0.key, $0.severity) }, uniquingKeysWith: max)
-        return findings(on: broker).filter { $0.severity > known[$0.key] ?? .note }
+        return findings(on: broker).filter { $0.severity > (known[$0.key] ?? .note) }
             .sorted { ($1.severity, $0.rule.rawValue, $0.subject.id) < ($0.severity, $1.rule.rawValue, $1.subject.id) }
     }
 

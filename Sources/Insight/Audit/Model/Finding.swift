@@ -6,7 +6,7 @@ package struct Finding: Hashable, Sendable {
     package let rule: Rule
     /// How likely the loss is.
     package let severity: Severity
-    /// The way of the messages. Its weak step is the finding's ``subject``, or comes behind it.
+    /// The path that the messages take. Its weak step is the finding's ``subject``, or comes after it.
     package let path: Path
     /// The object that has the weakness. With the rule it identifies the finding.
     package let subject: Subject
@@ -14,12 +14,12 @@ package struct Finding: Hashable, Sendable {
     package let loss: String
     /// The change that closes the path, in words.
     package let remedy: String
-    /// The same as requests to the broker; empty if a client must change, or the broker has no such request.
+    /// The remedy as requests to the broker; empty if a client must change, or the broker has no such request.
     package var changes: [FixStep] = []
     /// The queues whose grades it lowers.
     package var queues: [QueueID] = []
 
-    /// What stays the same from one audit to the next.
+    /// Identifies a finding from one audit to the next.
     struct Key: Hashable {
         let rule: Rule
         let subject: Subject
@@ -38,13 +38,13 @@ package struct Finding: Hashable, Sendable {
     }
 }
 
-/// The way of messages through the broker, from a publisher or an exchange to a consumer or to their loss.
+/// The path of messages through the broker, from a publisher or an exchange to a consumer or to their loss.
 package struct Path: Hashable, Sendable {
     /// What a step is.
     package enum Kind: String, Sendable {
         /// Objects with a name.
         case publisher, exchange, queue, consumer, node, shovel, upstream
-        /// The end of the way, in words: "2 consumers", "no queue".
+        /// The end of the path, as text: "2 consumers", "no queue".
         case end
 
         func title(_ name: String) -> String {
@@ -56,7 +56,7 @@ package struct Path: Hashable, Sendable {
         }
     }
 
-    /// One object on the way.
+    /// One object on the path.
     package struct Step: Hashable, Sendable {
         package let kind: Kind
         package let name: String

@@ -43,7 +43,7 @@ package enum FixStep: Hashable, Sendable {
         }
     }
 
-    /// The tag that the user needs.
+    /// The tag that a user needs to make this change.
     package var tag: EndpointUser.Tag {
         switch self {
         case .declareQueue, .declareFanout, .bind: .management
@@ -52,7 +52,8 @@ package enum FixStep: Hashable, Sendable {
         }
     }
 
-    /// - Throws: `EndpointError.notBegun` if the change would undo a change of policies since the audit.
+    /// Checks that the step is still based on the broker's current policies.
+    /// - Throws: `EndpointError.notBegun` if it would undo a policy change that was made after the audit.
     package func checkCurrent(at endpoint: any Inspecting) async throws(EndpointError) {
         guard case .setPolicy(let policy, let seen) = self,
             Set(try await endpoint.policies(vhost: policy.vhost)) != Set(seen)
@@ -61,12 +62,13 @@ package enum FixStep: Hashable, Sendable {
     }
 
     /// Sends the request.
+    /// - Throws: `EndpointError.notBegun` if the endpoint does not support it, or the broker's error.
     package func send(to endpoint: any Inspecting & Administering) async throws(EndpointError) {
-        func able<Feature>(_: Feature.Type) throws(EndpointError) -> Feature {
-            guard let able = endpoint as? Feature else {
+        func require<Feature>(_: Feature.Type) throws(EndpointError) -> Feature {
+            guard let feature = endpoint as? Feature else {
                 throw .notBegun("the change", reason: "the endpoint does not support it")
             }
-            return able
+            return feature
         }
         switch self {
         case .declareQueue(let id, let arguments):
@@ -78,23 +80,28 @@ package enum FixStep: Hashable, Sendable {
         case .bind(let binding): try await endpoint.bind(binding)
         case .setPolicy(let policy, _): try await endpoint.setPolicy(policy)
         case .addMember(let id, let node):
-            try await Self.addMember(of: id, on: node, at: try able((any ReplicaInspecting).self))
+            try await Self.addMember(of: id, on: node, at: try require((any ReplicaInspecting).self))
         case .synchronise(let id):
-            try await able((any MirrorSynchronising).self).synchroniseMirrors(vhost: id.vhost, queue: id.name)
-        case .spreadLeaders: try await able((any ReplicaInspecting).self).rebalanceLeaders()
+            try await require((any MirrorSynchronising).self).synchroniseMirrors(vhost: id.vhost, queue: id.name)
+        case .spreadLeaders: try await require((any ReplicaInspecting).self).rebalanceLeaders()
         }
     }
 
-    /// A Raft group takes one change of its members at a time, so a refusal may only mean that the last one goes on.
+    /// For how long, and how often, a refused membership change is retried.
+    private static let membershipTimeout: Duration = .seconds(15)
+    private static let membershipRetryInterval: Duration = .milliseconds(250)
+
+    /// A Raft group accepts one membership change at a time, so a refusal may only mean that the previous one is still
+    /// in progress.
     private static func addMember(
         of queue: QueueID, on node: String, at endpoint: any ReplicaInspecting
     ) async throws(EndpointError) {
-        let deadline = ContinuousClock.now + .seconds(15)
+        let deadline = ContinuousClock.now + membershipTimeout
         while true {
             do throws(EndpointError) {
                 return try await endpoint.addReplica(vhost: queue.vhost, queue: queue.name, node: node)
             } catch .refused where .now < deadline {
-                guard (try? await Task.sleep(for: .milliseconds(250))) != nil else { throw .cancelled }
+                guard (try? await Task.sleep(for: membershipRetryInterval)) != nil else { throw .cancelled }
             }
         }
     }

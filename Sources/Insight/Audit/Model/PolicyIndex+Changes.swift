@@ -12,5 +12,4 @@ extension PolicyIndex {
             priority: top == .max ? top : top + 1, definition: definition(old, in: id.vhost).merging(settings) { $1 })
         return .setPolicy(policy, seen: ordinary[id.vhost.exact] ?? [])
     }
-
 }

@@ -7,13 +7,19 @@ package enum Severity: String, CaseIterable, Comparable, Sendable, Codable {
     /// Messages are lost now, or after an everyday event such as a restart.
     case critical
 
-    private var rank: Int { self == .note ? 0 : self == .warning ? 1 : 2 }
+    private var rank: Int {
+        switch self {
+        case .note: 0
+        case .warning: 1
+        case .critical: 2
+        }
+    }
 
     /// Whether the left one matters less.
     package static func < (left: Severity, right: Severity) -> Bool { left.rank < right.rank }
 }
 
-/// The mark of a queue or a broker. The weakest path decides.
+/// The grade of a queue or a broker, which is determined by its weakest path.
 package enum Grade: String, CaseIterable, Sendable, Codable {
     /// No finding.
     case a = "A"

@@ -53,7 +53,8 @@ extension AuditReport {
         ]
     }
 
-    /// In a message, braces make placeholders and square brackets make links (SARIF 2.1.0 §3.11.5, §3.11.6).
+    /// In a message, braces denote placeholders and square brackets denote links (SARIF 2.1.0 §3.11.5, §3.11.6), so
+    /// they are escaped.
     private static func message(_ text: String) -> JSONValue {
         let escapes = [("\\", "\\\\"), ("[", "\\["), ("]", "\\]"), ("{", "{{"), ("}", "}}")]
         return ["text": .string(escapes.reduce(text) { $0.replacing($1.0, with: $1.1) })]

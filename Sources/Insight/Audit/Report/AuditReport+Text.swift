@@ -1,7 +1,8 @@
 import WarrenDrillModel
 import WarrenManagementModel
 
-/// The report for people. Names are the broker's own: the caller must replace control characters in each line.
+/// The report for people. Names appear as the broker has them, so the caller must replace control characters in each
+/// line.
 extension AuditReport {
     private var headline: String {
         "\(source), \(isLive ? "" : "read as ")\(product): \(queueCount.counting("queue"))"
@@ -55,7 +56,7 @@ extension AuditReport {
             + queuesByGrade.map { row($0.rawValue, $0.meaning, $1.map(name).joined(separator: ", ")) }
     }
 
-    /// A text in which Markdown finds no markup: a queue's name must not become a link or a picture.
+    /// Escapes Markdown's markup, so that a queue's name cannot become a link or a picture.
     private static func escaped(_ text: String) -> String {
         var result = String.UnicodeScalarView()
         for scalar in text.unicodeScalars {

@@ -26,6 +26,7 @@ package struct AuditReport: Sendable {
     /// What the audit could not know, and other things that the reader must know, in sentences.
     package let remarks: [String]
 
+    /// Applies every rule to a snapshot, and leaves out the findings that the ignore list names.
     package init(_ survey: BrokerSnapshot, ignoring ignores: IgnoreList = IgnoreList()) {
         let auditor = Auditor(survey)
         let all = auditor.findings

@@ -1,8 +1,8 @@
 import WarrenManagementModel
 import WarrenPattern
 
-/// The findings that a user has accepted, one a line: a rule, then optionally a name, then optionally `in` and a vhost.
-/// In each of them `*` stands for any text.
+/// The findings that a user has accepted, one per line: a rule, then optionally a name, then optionally `in` and a
+/// vhost. In each of them `*` stands for any text.
 ///
 /// ```text
 /// # Old prices are worthless.

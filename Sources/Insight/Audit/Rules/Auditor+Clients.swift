@@ -45,7 +45,8 @@ extension Auditor {
         }
     }
 
-    /// Messages of a client that the broker counts as dropped although they arrive; nil if there can be none.
+    /// The kind of messages that the broker may count as dropped although they arrive; nil if this client can have
+    /// none.
     private func otherCauseOfDrops(_ channels: [ChannelInfo], in vhost: String) -> String? {
         guard survey.broker.product == .rabbitMQ else { return nil }
         if delayingVhosts.contains(vhost) { return "delayed messages" }
@@ -54,7 +55,7 @@ extension Auditor {
         return mayReply ? "direct replies" : nil
     }
 
-    func consuming(of queue: QueueFacts) -> [Finding] {
+    func consuming(of queue: AuditedQueue) -> [Finding] {
         // A stream keeps its messages after a delivery. A link of AMQP 1.0 has its credit instead of a prefetch.
         guard queue.kind != .stream, !queue.isTemporary, var all = consumers[queue.id] else { return [] }
         // A shovel or a link inside the broker has no address. Other rules judge it by its definition.
@@ -93,7 +94,7 @@ extension Auditor {
         return found
     }
 
-    /// A name that stays when the client connects again, so that an ignore file can name it.
+    /// A client name that stays the same when the client reconnects, so that an ignore file can refer to it.
     private static func client(_ details: ChannelDetails?, user: String?) -> String {
         details?.client.given ?? "\(user ?? "?")@\(details?.peerHost ?? "?")"
     }

@@ -7,9 +7,9 @@ extension Auditor {
     private static let maxCycleLength = 8
 
     /// For each queue, the routes of its dead letters, and the queues that dead-letter into it.
-    var deadLetterGraph: (routes: [QueueID: [DeadLetterRoute]], sources: [QueueID: [QueueFacts]]) {
+    var deadLetterGraph: (routes: [QueueID: [DeadLetterRoute]], sources: [QueueID: [AuditedQueue]]) {
         var routes = [QueueID: [DeadLetterRoute]]()
-        var sources = [QueueID: [QueueFacts]]()
+        var sources = [QueueID: [AuditedQueue]]()
         for queue in queues {
             guard let exchange = queue.deadLetterExchange else { continue }
             let own = routing.deadLetterRoutes(
@@ -23,16 +23,16 @@ extension Auditor {
     }
 
     /// A finding if the queue has a dead-letter exchange, and some of its dead letters reach no queue.
-    func deadEnd(of queue: QueueFacts, routes: [DeadLetterRoute]) -> Finding? {
+    func deadEnd(of queue: AuditedQueue, routes: [DeadLetterRoute]) -> Finding? {
         guard let name = queue.deadLetterExchange else { return nil }
         let exchange = ObjectID(vhost: queue.id.vhost, name: name)
         guard routing.hasExchange(exchange) else { return missing(exchange, of: queue) }
         return routes.first { $0.queues == [] }.map { unroutable($0, exchange, of: queue) }
     }
 
-    /// `findings` are those of each queue by itself.
+    /// The findings about a queue's dead letters. `findings` has the findings about each queue's own settings.
     func deadLetters(
-        of queue: QueueFacts, routes: [QueueID: [DeadLetterRoute]], findings: [QueueID: [Finding]]
+        of queue: AuditedQueue, routes: [QueueID: [DeadLetterRoute]], findings: [QueueID: [Finding]]
     ) -> [Finding] {
         guard let own = routes[queue.id] else { return [] }
         if let found = deadEnd(of: queue, routes: own) ?? cycle(from: queue, routes: routes) { return [found] }
@@ -41,36 +41,44 @@ extension Auditor {
     }
 
     /// The messages that a queue dead-letters, as the subject of a sentence.
-    private func letters(of queue: QueueFacts) -> String {
-        let kinds = ["Rejected", queue.messageTTL.map { _ in "expired" }, queue.dropsHead ? "surplus" : nil]
-            .compactMap { $0 }
-        return (kinds.count == 3 ? "Rejected, expired and overflowing" : kinds.joined(separator: " and ")) + " messages"
+    private func letters(of queue: AuditedQueue) -> String {
+        let expires = queue.messageTTL != nil
+        return switch (expires, queue.dropsHead) {
+        case (true, true): "Rejected, expired and overflowing messages"
+        case (true, false): "Rejected and expired messages"
+        case (false, true): "Rejected and surplus messages"
+        case (false, false): "Rejected messages"
+        }
     }
 
-    /// What happens to dead letters that reach no queue, and how bad that is. A file may lack what clients declare.
-    private func fate(in queue: QueueFacts) -> (severity: Severity, words: String) {
-        queue.keepsDeadLetters
-            ? (.warning, "\(letters(of: queue)) pile up in the queue, where no consumer gets them")
-            : (survey.isLive ? .critical : .warning, "\(letters(of: queue)) are dropped")
+    /// What happens to dead letters that reach no queue, and how severe that is. It is less severe for a file, which
+    /// may lack objects that clients declare.
+    private func fate(in queue: AuditedQueue) -> (severity: Severity, words: String) {
+        if queue.keepsDeadLetters {
+            return (.warning, "\(letters(of: queue)) pile up in the queue, where no consumer gets them")
+        }
+        return (survey.isLive ? .critical : .warning, "\(letters(of: queue)) are dropped")
     }
 
     private func step(to exchange: String, isWeak: Bool = false) -> Path.Step {
         Path.Step(.exchange, exchange, via: "dead letters", isWeak: isWeak)
     }
 
-    private func missing(_ exchange: ObjectID, of queue: QueueFacts) -> Finding {
+    private func missing(_ exchange: ObjectID, of queue: AuditedQueue) -> Finding {
         let (severity, words) = fate(in: queue)
         return finding(
             .deadLetterMissing, severity, queue, behind: [step(to: exchange.name, isWeak: true)],
             loss: "\(words): the exchange \(exchange.name) \(survey.isLive ? "does not exist" : "is not in the file").",
             remedy: "Declare the exchange and bind a queue to it.",
-            changes: [.declareFanout(exchange)] + keeper(named: exchange.name + ".dead-letters", behind: exchange))
+            changes: [.declareFanout(exchange)]
+                + addingSafeQueue(named: exchange.name + ".dead-letters", behind: exchange))
     }
 
-    private func unroutable(_ route: DeadLetterRoute, _ exchange: ObjectID, of queue: QueueFacts) -> Finding {
+    private func unroutable(_ route: DeadLetterRoute, _ exchange: ObjectID, of queue: AuditedQueue) -> Finding {
         let (severity, words) = fate(in: queue)
         let type = routing.exchanges[exchange]?.type
-        let key = type == "fanout" ? "" : route.key ?? (type == "topic" ? "#" : nil)
+        let catchAllKey = type == "topic" ? "#" : nil
+        let key = type == "fanout" ? "" : route.key ?? catchAllKey
         let via = type == "fanout" ? "" : route.key ?? ""
         let isDefault = exchange.name.isEmpty
         return finding(
@@ -83,18 +91,21 @@ extension Auditor {
             remedy: isDefault
                 ? "Declare that queue, or set dead-letter-routing-key to the name of another one."
                 : "Bind a queue to \(exchange.name)\(via.isEmpty ? "" : " with that key").",
-            // The name of a missing queue belongs to a client, whose own declaration would be refused afterwards.
+            // A missing queue is not declared here, because its client's own declaration could then be refused.
             changes: isDefault
-                ? [] : key.map { keeper(named: queue.name + ".dead-letters", behind: exchange, key: $0) } ?? [])
+                ? [] : key.map { addingSafeQueue(named: queue.name + ".dead-letters", behind: exchange, key: $0) } ?? []
+        )
     }
 
-    /// The broker does not put a dead letter into a queue where it has died, unless a consumer has rejected it since.
-    private func cycle(from start: QueueFacts, routes: [QueueID: [DeadLetterRoute]]) -> Finding? {
+    /// Finds a dead-letter cycle. The broker does not dead-letter a message into a queue that has dead-lettered it
+    /// before, unless a consumer has rejected it since.
+    private func cycle(from start: AuditedQueue, routes: [QueueID: [DeadLetterRoute]]) -> Finding? {
         var queue = start
         var steps = [Path.Step]()
         for _ in 0..<Self.maxCycleLength {
             // A cycle that needs a delivery limit is reported only at the queue that has it.
-            let passesOn = queue.messageTTL != nil || queue.dropsHead || queue === start && queue.deliveryLimit != nil
+            let startsAtLimit = queue === start && queue.deliveryLimit != nil
+            let passesOn = queue.messageTTL != nil || queue.dropsHead || startsAtLimit
             guard passesOn, let exchange = queue.deadLetterExchange, let own = routes[queue.id], let route = own.first,
                 let name = route.queues?.first, own.allSatisfy({ $0.queues == [name] }),
                 let next = queuesByID[QueueID(vhost: start.id.vhost, name: name)]
@@ -106,12 +117,16 @@ extension Auditor {
         return nil
     }
 
-    private func cycle(from start: QueueFacts, through steps: [Path.Step], last: QueueFacts) -> Finding {
+    private func cycle(from start: AuditedQueue, through steps: [Path.Step], last: AuditedQueue) -> Finding {
         let isByLimit = start.messageTTL == nil && !start.dropsHead
         let cause =
-            start.messageTTL.map { "waits longer than \($0.asDuration)" }
-            ?? (isByLimit
-                ? "fails more than \((start.deliveryLimit ?? 0).counting("time"))" : "is pushed out of the full queue")
+            if let ttl = start.messageTTL {
+                "waits longer than \(ttl.asDuration)"
+            } else if isByLimit {
+                "fails more than \((start.deliveryLimit ?? 0).counting("time"))"
+            } else {
+                "is pushed out of the full queue"
+            }
         let isHeld = last.keepsDeadLetters && survey.broker.product == .rabbitMQ
         return finding(
             .deadLetterCycle, isByLimit && !start.has("delivery-limit") ? .note : .warning, start, behind: steps,
@@ -121,7 +136,7 @@ extension Auditor {
     }
 
     /// A finding if every queue of the route can lose messages in a way that the source cannot.
-    private func unsafe(_ route: DeadLetterRoute, of queue: QueueFacts, findings: [QueueID: [Finding]]) -> Finding? {
+    private func unsafe(_ route: DeadLetterRoute, of queue: AuditedQueue, findings: [QueueID: [Finding]]) -> Finding? {
         let targets = route.queueIDs(in: queue.id.vhost)
         guard let exchange = queue.deadLetterExchange else { return nil }
         let shared = (findings[queue.id] ?? []).map(\.rule)
@@ -129,7 +144,7 @@ extension Auditor {
         for id in targets {
             guard let target = queuesByID[id] else { return nil }
             let weakness = findings[id]?.first { Self.weaknesses[$0.rule] != nil && !shared.contains($0.rule) }
-            // The source does not listen to the nack of a full queue, unless it dead-letters at least once.
+            // The source ignores the nack of a full queue, unless it dead-letters at least once.
             let refuses = target.limitsLength && target.refusesWhenFull && !queue.keepsDeadLetters && target !== queue
             guard let reason = weakness.flatMap({ Self.weaknesses[$0.rule] }) ?? (refuses ? "is full" : nil) else {
                 return nil
@@ -144,13 +159,13 @@ extension Auditor {
             remedy: "Make \(target.name) as safe as this queue, with no length limit.")
     }
 
-    /// When a queue with a finding loses the dead letters that it holds.
+    /// For each rule, the event in which a queue with that finding loses the dead letters that it holds.
     private static let weaknesses: [Rule: String] = [
         .transientQueue: "is lost in a restart", .autoDeleteQueue: "loses its last consumer", .dropHead: "is full",
         .singleCopy: "loses its only node", .oneMember: "loses its only node", .queueExpiry: "expires unused",
     ]
 
-    private func atMostOnce(_ queue: QueueFacts) -> Finding? {
+    private func atMostOnce(_ queue: AuditedQueue) -> Finding? {
         guard queue.kind == .quorum, !queue.keepsDeadLetters, let exchange = queue.deadLetterExchange else {
             return nil
         }

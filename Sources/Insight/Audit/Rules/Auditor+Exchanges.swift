@@ -31,9 +31,13 @@ extension Auditor {
         let info = exchange.info
         guard exchange.alternate == nil, queues(from: info.id, key: nil) == [] else { return nil }
         // Its bindings may come and go with its subscribers, so only traffic shows that messages are lost.
-        let isUsed =
-            info.publishIn?.value ?? 0 > 0 && (info.publishIn?.rate ?? 0 > 0 || info.publishOut?.value ?? 0 == 0)
-        guard isUsed || !(info.name.hasPrefix("amq.") || info.internal == true) else { return nil }
+        let hasReceived = (info.publishIn?.value ?? 0) > 0
+        let isReceiving = (info.publishIn?.rate ?? 0) > 0
+        let hasNeverRouted = (info.publishOut?.value ?? 0) == 0
+        let showsLoss = isReceiving || hasNeverRouted
+        let isUsed = hasReceived && showsLoss
+        let isExempt = info.name.hasPrefix("amq.") || info.internal == true
+        guard isUsed || !isExempt else { return nil }
         let catcher = ObjectID(vhost: info.vhost, name: info.name + ".unrouted")
         let canCatch = survey.broker.hasPolicies && !info.name.hasPrefix("amq.")
         return finding(
@@ -42,7 +46,7 @@ extension Auditor {
                 + "mandatory is confirmed and dropped.",
             remedy: "Bind a queue, or add an alternate exchange.",
             changes: canCatch
-                ? [.declareFanout(catcher)] + keeper(named: catcher.name, behind: catcher) + [
+                ? [.declareFanout(catcher)] + addingSafeQueue(named: catcher.name, behind: catcher) + [
                     policies.adding(
                         ["alternate-exchange": .string(catcher.name)], to: info.id, among: "exchanges",
                         whosePolicyIs: info.policy)
@@ -60,15 +64,24 @@ extension Auditor {
         let exists = routing.hasExchange(id)
         guard !exists || queues(from: id, key: nil) == [] else { return nil }
         let type = routing.exchanges[id]?.type
-        let reason = exists ? "leads to no queue" : survey.isLive ? "does not exist" : "is not in the file"
-        let binding = keeper(named: name, behind: id, key: type == "topic" ? "#" : "")
+        let absence = survey.isLive ? "does not exist" : "is not in the file"
+        let reason = exists ? "leads to no queue" : absence
+        let binding = addingSafeQueue(named: name, behind: id, key: type == "topic" ? "#" : "")
+        let changes: [FixStep] =
+            if !exists {
+                [.declareFanout(id)] + binding
+            } else if type == "fanout" || type == "topic" {
+                binding
+            } else {
+                []
+            }
         return finding(
             .brokenAlternate, .warning, info,
             behind: [Path.Step(.exchange, name, via: "unroutable", isWeak: !exists)]
                 + (exists ? [Path.Step(.end, "no queue", isWeak: true)] : []),
             loss: "A message that matches no binding is dropped: the alternate exchange \(name) \(reason).",
             remedy: exists ? "Bind a queue to \(name)." : "Declare \(name) and bind a queue to it.",
-            changes: !exists ? [.declareFanout(id)] + binding : ["fanout", "topic"].contains(type) ? binding : [])
+            changes: changes)
     }
 
     private func transient(_ exchange: RoutingExchange) -> Finding? {
@@ -78,7 +91,7 @@ extension Auditor {
                 && queuesByID[QueueID(vhost: $0.vhost, name: $0.destination)]?.isDurable == true
         }
         guard let first = bound.first else { return nil }
-        // These keep all declarations in a Raft log; the drill `durability` shows it.
+        // A Warren cluster and RabbitMQ 4.3 keep all declarations in a Raft log. The drill `durability` shows this.
         let isKept =
             survey.broker.product == .warren
             ? nodes.count > 1 : survey.broker.isRabbitMQ4 && survey.broker.isAtLeast(4, 3)

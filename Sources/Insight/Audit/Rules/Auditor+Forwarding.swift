@@ -4,7 +4,7 @@ import WarrenTopology
 
 /// The rules about shovels and federation links.
 extension Auditor {
-    /// An upstream has one finding of a rule, however many links use it.
+    /// An upstream gets at most one finding per rule, however many links use it.
     var forwarding: [Finding] {
         let known = survey.forwarders
         let links =
@@ -14,8 +14,8 @@ extension Auditor {
         let audited = (known.shovels + links).filter { forwarder in
             [forwarder.id, forwarder.destination?.id].contains { $0.map { vhosts.contains($0.vhost.exact) } == true }
         }
-        return audited.flatMap { [withoutTarget($0), unconfirmed($0), backlog(of: $0)].compactMap { $0 } }.uniqued(
-            on: \.key)
+        let findings = audited.flatMap { [withoutTarget($0), unconfirmed($0), backlog(of: $0)].compactMap { $0 } }
+        return findings.uniqued(on: \.key)
     }
 
     private func finding(_ rule: Rule, _ severity: Severity, _ forwarder: Forwarder, loss: String, remedy: String)

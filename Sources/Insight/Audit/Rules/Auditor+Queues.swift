@@ -3,8 +3,8 @@ import WarrenTopology
 
 /// The rules about a queue's own settings.
 extension Auditor {
-    /// Losses by a restart, and by the deletion of the queue.
-    func lifetime(of queue: QueueFacts) -> [Finding] {
+    /// Findings about messages that are lost in a restart, or when the queue is deleted.
+    func lifetime(of queue: AuditedQueue) -> [Finding] {
         guard queue.isDurable else {
             return [
                 finding(
@@ -17,8 +17,8 @@ extension Auditor {
             ]
         }
         var found: [Finding] = []
-        // RabbitMQ keeps `messages` and `messages_persistent` in different tables, which may differ in age. These two are
-        // in the same one.
+        // RabbitMQ keeps `messages` and `messages_persistent` in different tables, which may differ in age. The two
+        // byte counts are in the same table, so they can be compared.
         if queue.kind == .classic, !collectsLog(queue), let all = queue.info.messageBytes,
             let kept = queue.info.messageBytesPersistent,
             all > kept, kept >= 0
@@ -51,21 +51,23 @@ extension Auditor {
         return found
     }
 
-    /// Whether the queue gets only the broker's log. The broker publishes it as transient messages and without confirms,
-    /// and the log never ends, so a limit is right.
-    private func collectsLog(_ queue: QueueFacts) -> Bool {
+    /// Whether the queue receives only the broker's log. The broker publishes it as transient messages without
+    /// confirms, and the log never ends, so a limit is appropriate.
+    private func collectsLog(_ queue: AuditedQueue) -> Bool {
         routing.bindingsToQueue[queue.id]?.allSatisfy { $0.source == ExchangeInfo.logName } == true
     }
 
     /// Messages that a queue without a dead-letter exchange drops. `sources` are the queues that dead-letter into it.
-    func limits(of queue: QueueFacts, deadLettersFrom sources: [QueueFacts]) -> [Finding] {
+    func limits(of queue: AuditedQueue, deadLettersFrom sources: [AuditedQueue]) -> [Finding] {
         guard queue.deadLetterExchange == nil, !queue.isTemporary, !collectsLog(queue) else { return [] }
         let holdsDeadLetters = !sources.isEmpty
         var found: [Finding] = []
         if queue.dropsHead {
             let limit = [queue.maxLength?.counting("message"), queue.maxBytes?.counting("byte")].compactMap { $0 }
-            let refusing =
-                queue.kind == .classic && queue.declares("overflow") || deadLetterConflict(of: queue) != nil
+            // In a classic queue the argument wins, so no policy can change its overflow behaviour.
+            let hasFixedOverflow = queue.kind == .classic && queue.declares("overflow")
+            let changes =
+                hasFixedOverflow || deadLetterConflict(of: queue) != nil
                 ? addingDeadLetters(to: queue) : setting(["overflow": "reject-publish"], of: queue)
             found.append(
                 finding(
@@ -75,12 +77,12 @@ extension Auditor {
                         + "were confirmed."
                         + (hasPriorities(queue)
                             ? " If messages have priorities, the most urgent one is dropped first." : ""),
-                    // Most queues do not listen to the nack for a dead letter.
+                    // Most queues ignore the nack for a dead letter.
                     remedy: holdsDeadLetters
                         ? "Remove the limit: a full queue also loses the dead letters that it refuses."
                         : deadLetterConflict(of: queue)
                             ?? "Set overflow to reject-publish, so that publishers get a nack, or add a dead-letter exchange.",
-                    changes: holdsDeadLetters ? [] : refusing))
+                    changes: holdsDeadLetters ? [] : changes))
         }
         if let time = queue.messageTTL {
             found.append(
@@ -96,14 +98,14 @@ extension Auditor {
         return found + [deliveryLimit(of: queue, deadLettersFrom: sources)].compactMap { $0 }
     }
 
-    /// Since RabbitMQ 4.3, every quorum queue has them.
-    private func hasPriorities(_ queue: QueueFacts) -> Bool {
+    /// Whether a queue has priorities. Since RabbitMQ 4.3, every quorum queue does.
+    private func hasPriorities(_ queue: AuditedQueue) -> Bool {
         guard queue.kind == .quorum else { return queue.declares("max-priority") }
         return survey.broker.product == .rabbitMQ && survey.broker.isAtLeast(4, 3)
     }
 
     /// A delayed retry that cannot happen.
-    func retries(of queue: QueueFacts) -> [Finding] {
+    func retries(of queue: AuditedQueue) -> [Finding] {
         guard let delay = queue.minRetryDelay, let ttl = queue.messageTTL, ttl <= delay else { return [] }
         return [
             finding(
@@ -114,7 +116,7 @@ extension Auditor {
         ]
     }
 
-    private func deliveryLimit(of queue: QueueFacts, deadLettersFrom sources: [QueueFacts]) -> Finding? {
+    private func deliveryLimit(of queue: AuditedQueue, deadLettersFrom sources: [AuditedQueue]) -> Finding? {
         guard let limit = queue.deliveryLimit else { return nil }
         let isDefault = !queue.has("delivery-limit")
         let end =
@@ -128,7 +130,7 @@ extension Auditor {
         }
         // Since RabbitMQ 4.3, a dead letter keeps its delivery count (findings/dead-letter-arrives-over-limit.sh).
         let keepsCount = survey.broker.product == .rabbitMQ && survey.broker.isAtLeast(4, 3)
-        let overLimit = sources.first { keepsCount && $0.deliveryLimit ?? -1 >= limit }.map {
+        let overLimit = sources.first { keepsCount && ($0.deliveryLimit ?? -1) >= limit }.map {
             "A message that has exceeded the delivery limit of \($0.name) is already over this queue's limit of \(limit). "
                 + "It is dropped as soon as a client puts it back, even one that only browses."
         }
@@ -143,12 +145,12 @@ extension Auditor {
                 ? setting(["delivery-limit": .integer(liftedDeliveryLimit)], of: queue) : [])
     }
 
-    private func losingPolicy(of queue: QueueFacts) -> PolicyInfo? {
+    private func losingPolicy(of queue: AuditedQueue) -> PolicyInfo? {
         deadLetterPolicies.matching(queue.id, PolicySubject(queueType: QueueType(rawValue: queue.kind.rawValue)))
     }
 
     /// For a queue without a dead-letter exchange: why a policy that matches it and sets one does not apply.
-    func deadLetterConflict(of queue: QueueFacts) -> String? {
+    func deadLetterConflict(of queue: AuditedQueue) -> String? {
         guard let loser = losingPolicy(of: queue),
             let whole = survey.policies.first(where: { $0.id == loser.id && !$0.isOperator })
         else { return nil }
@@ -163,9 +165,9 @@ extension Auditor {
         }
     }
 
-    /// The changes that give a queue the dead-letter exchange of a losing policy, or else a dead-letter queue of its own, to
-    /// which the default exchange leads.
-    func addingDeadLetters(to queue: QueueFacts) -> [FixStep] {
+    /// The changes that give a queue a dead-letter exchange. If a policy that matches but does not apply has one, that
+    /// is used. Otherwise the queue gets its own dead-letter queue, through the default exchange.
+    func addingDeadLetters(to queue: AuditedQueue) -> [FixStep] {
         if let loser = losingPolicy(of: queue) { return setting(loser.definition, of: queue) }
         guard !queue.declares("dead-letter-routing-key") else { return [] }
         let target = QueueID(vhost: queue.id.vhost, name: queue.name + ".dead-letters")
@@ -174,12 +176,12 @@ extension Auditor {
         ]
         settings.merge(atLeastOnce(for: queue) ?? [:]) { $1 }
         let policy = setting(settings, of: queue)
-        return policy.isEmpty ? [] : keeper(target) + policy
+        return policy.isEmpty ? [] : addingSafeQueue(target) + policy
     }
 
     /// The settings with which a queue keeps dead letters until they are confirmed. Nil if a policy cannot do that, or if
     /// the queue would then refuse the messages that it dead-letters when it is full.
-    func atLeastOnce(for queue: QueueFacts) -> [String: JSONValue]? {
+    func atLeastOnce(for queue: AuditedQueue) -> [String: JSONValue]? {
         guard queue.kind == .quorum, !queue.dropsHead, queue.wantsAtLeastOnce || !queue.declares("dead-letter-strategy")
         else { return nil }
         return ["dead-letter-strategy": "at-least-once", "overflow": "reject-publish"]

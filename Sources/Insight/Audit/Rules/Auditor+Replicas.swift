@@ -2,10 +2,10 @@ import WarrenManagementModel
 
 /// The rules about the failure of a node.
 extension Auditor {
-    /// So many members survive the loss of one.
+    /// The smallest group that survives the loss of one member.
     private static let safeMembers = 3
 
-    func replicas(of queue: QueueFacts) -> [Finding] {
+    func replicas(of queue: AuditedQueue) -> [Finding] {
         guard queue.isDurable else { return [] }
         let members = queue.info.members?.count ?? 0
         let online = queue.info.online?.count
@@ -16,7 +16,7 @@ extension Auditor {
         return queue.kind == .classic ? mirrors(of: queue) : [self.members(of: queue)].compactMap { $0 }
     }
 
-    private func down(_ queue: QueueFacts) -> Finding {
+    private func down(_ queue: AuditedQueue) -> Finding {
         let missing = queue.info.members.map { $0.filter { queue.info.online?.contains($0) == false } }
         let names = (missing ?? [queue.info.node].compactMap { $0 }).joined(separator: ", ")
         return finding(
@@ -27,7 +27,7 @@ extension Auditor {
             remedy: names.isEmpty ? "Look at the logs of its nodes." : "Start \(names).")
     }
 
-    private func members(of queue: QueueFacts) -> Finding? {
+    private func members(of queue: AuditedQueue) -> Finding? {
         let declared = ["x-quorum-initial-group-size", "x-initial-cluster-size"].lazy
             .compactMap { queue.info.arguments[$0]?.integerValue }.first
         guard let count = queue.info.members?.count ?? (survey.isLive ? nil : declared), count > 0 else { return nil }
@@ -56,9 +56,11 @@ extension Auditor {
             remedy: missing.isEmpty ? grow : "Start \(missing.joined(separator: ", ")).", changes: growing)
     }
 
-    private func mirrors(of queue: QueueFacts) -> [Finding] {
+    private func mirrors(of queue: AuditedQueue) -> [Finding] {
         let mirrors = queue.info.mirrors ?? []
-        let hasPolicy = queue.policy["ha-mode"] != nil && (survey.broker.mirrorsQueues || !survey.isLive)
+        // A file may be imported into a release that has mirrors.
+        let mayMirror = survey.broker.mirrorsQueues || !survey.isLive
+        let hasPolicy = queue.policy["ha-mode"] != nil && mayMirror
         var found: [Finding] = []
         if mirrors.isEmpty, nodes.count > 1, queue.info.autoDelete != true {
             found.append(
@@ -76,8 +78,8 @@ extension Auditor {
                 loss: "After an upgrade to RabbitMQ 4 the queue has no mirrors: one disk failure loses its messages.",
                 remedy: "Convert it to a quorum queue before the upgrade (warren messages convert)."))
         // RabbitMQ 3, "Classic Queue Mirroring": unsynchronised mirrors. Warren has the safer default.
-        let usual = survey.broker.product == .warren ? "when-synced" : "always"
-        let promotesAny = queue.policy["ha-promote-on-failure"]?.stringValue ?? usual == "always"
+        let defaultPromotion = survey.broker.product == .warren ? "when-synced" : "always"
+        let promotesAny = (queue.policy["ha-promote-on-failure"]?.stringValue ?? defaultPromotion) == "always"
         if promotesAny, queue.policy["ha-sync-mode"] != "automatic", nodes.count != 1 {
             found.append(
                 finding(
@@ -90,14 +92,18 @@ extension Auditor {
         }
         let behind = mirrors.filter { queue.info.synchronisedMirrors?.contains($0) == false }
         guard !behind.isEmpty else { return found }
-        let hasNone = behind.count == mirrors.count
+        let hasNoneInSync = behind.count == mirrors.count
         let outcome =
-            !hasNone
-            ? "they are lost if the in-sync nodes fail"
-            : promotesAny ? "they are lost if the leader fails" : "the queue is down if the leader fails"
+            if !hasNoneInSync {
+                "they are lost if the in-sync nodes fail"
+            } else if promotesAny {
+                "they are lost if the leader fails"
+            } else {
+                "the queue is down if the leader fails"
+            }
         return found + [
             finding(
-                .mirrorOutOfSync, hasNone && promotesAny ? .critical : .warning, queue,
+                .mirrorOutOfSync, hasNoneInSync && promotesAny ? .critical : .warning, queue,
                 loss: "Older messages are missing on \(behind.joined(separator: ", ")): \(outcome).",
                 remedy: "Synchronise the mirrors (rabbitmqctl sync_queue).", changes: [.synchronise(queue.id)])
         ]

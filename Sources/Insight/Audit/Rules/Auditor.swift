@@ -1,16 +1,17 @@
 import WarrenManagementModel
 import WarrenTopology
 
-/// Applies all rules to a survey. Each group of rules is an extension in a file of its own.
+/// Applies all rules to a snapshot of a broker. Each group of rules is an extension in a file of its own.
 struct Auditor {
     let survey: BrokerSnapshot
     let policies: PolicyIndex
-    /// Only the policies that set a dead-letter exchange, each without the keys that could keep it from a queue.
+    /// The policies that set a dead-letter exchange, stripped of any keys that could prevent them from applying to a
+    /// queue.
     let deadLetterPolicies: PolicyIndex
     let routing: RoutingTable
     /// The queues that are audited.
-    let queues: [QueueFacts]
-    let queuesByID: [QueueID: QueueFacts]
+    let queues: [AuditedQueue]
+    let queuesByID: [QueueID: AuditedQueue]
     /// The other queues: exclusive ones, and those of plugins.
     private let unaudited: Set<QueueID>
     let consumers: [QueueID: [ConsumerInfo]]
@@ -18,7 +19,7 @@ struct Auditor {
     let limitedChannels: Set<String>
     /// The vhosts that have an exchange of the delayed-message plugin.
     let delayingVhosts: Set<String>
-    /// The names of the nodes. If the user may not list them: those that queues name.
+    /// The names of the nodes. If the user may not list them, these are the nodes that the queues mention.
     let nodes: [String]
 
     init(_ survey: BrokerSnapshot) {
@@ -41,7 +42,7 @@ struct Auditor {
 
         routing = RoutingTable(
             queues: survey.queues.map(\.id), exchanges: survey.exchanges, bindings: survey.bindings, policies: policies)
-        queues = survey.queues.compactMap { QueueFacts($0, policies, on: survey.broker) }
+        queues = survey.queues.compactMap { AuditedQueue($0, policies, on: survey.broker) }
         queuesByID = Dictionary(queues.map { ($0.id, $0) }) { $1 }
         unaudited = Set(survey.queues.map(\.id)).subtracting(queuesByID.keys)
         consumers = Dictionary(grouping: survey.consumers ?? []) { $0.queue ?? QueueID(vhost: "", name: "") }
@@ -70,7 +71,7 @@ struct Auditor {
 
     /// A finding about a queue. The queue itself is the weak step, unless steps `behind` it are given.
     func finding(
-        _ rule: Rule, _ severity: Severity, _ queue: QueueFacts, behind: [Path.Step]? = nil, loss: String,
+        _ rule: Rule, _ severity: Severity, _ queue: AuditedQueue, behind: [Path.Step]? = nil, loss: String,
         remedy: String, changes: @autoclosure () -> [FixStep] = []
     ) -> Finding {
         let count = consumers[queue.id]?.count ?? 0
@@ -89,7 +90,8 @@ struct Auditor {
             changes: offered(changes()), queues: [queue.id])
     }
 
-    /// The changes of a fix; none for a file, and none if the broker would refuse one and leave the fix half made.
+    /// The steps of a fix. There are none for a file, and none if the broker would refuse one and leave the fix
+    /// incomplete.
     func offered(_ changes: @autoclosure () -> [FixStep]) -> [FixStep] {
         guard survey.isLive else { return [] }
         let changes = changes()
@@ -98,8 +100,10 @@ struct Auditor {
 
     private func isAccepted(_ change: FixStep) -> Bool {
         func canName(_ names: String...) -> Bool {
-            names.allSatisfy {
-                $0.utf8.count <= 255 && $0.amqpProblem == nil && (survey.broker.isEmbedded || $0.urlProblem == nil)
+            names.allSatisfy { name in
+                let fitsAMQP = name.utf8.count <= 255 && name.amqpProblem == nil
+                let fitsURL = survey.broker.isEmbedded || name.urlProblem == nil
+                return fitsAMQP && fitsURL
             }
         }
         switch change {
@@ -116,27 +120,28 @@ struct Auditor {
                 && ["direct", "fanout", "topic", "headers"].contains(type)
         case .setPolicy(let policy, _):
             // Mirrors may come from an operator policy, but the broker checks each policy by itself.
-            return canName(policy.vhost, policy.name)
-                && (policy.definition["ha-sync-mode"] == nil || policy.definition["ha-mode"] != nil)
+            let hasSyncModeAlone = policy.definition["ha-sync-mode"] != nil && policy.definition["ha-mode"] == nil
+            return canName(policy.vhost, policy.name) && !hasSyncModeAlone
         case .addMember(let id, _), .synchronise(let id): return canName(id.vhost, id.name)
         case .spreadLeaders: return true
         }
     }
 
     /// The change that gives one queue more settings; none if the broker has no policies.
-    func setting(_ settings: [String: JSONValue], of queue: QueueFacts) -> [FixStep] {
+    func setting(_ settings: [String: JSONValue], of queue: AuditedQueue) -> [FixStep] {
         guard survey.broker.hasPolicies else { return [] }
         return [policies.adding(settings, to: queue.id, among: "queues", whosePolicyIs: queue.info.policy)]
     }
 
-    /// The delivery limit that stands for none: -1 if every node is known to understand that.
+    /// The delivery limit that means "no limit": -1 if every node is known to understand that, or else a very high one.
     var liftedDeliveryLimit: Int {
         let runsOnlyVersion4 = !survey.nodes.isEmpty && survey.nodes.allSatisfy { $0.version?.hasPrefix("4.") == true }
         return survey.broker.product == .warren || runsOnlyVersion4 ? -1 : QueueBehaviour.unreachableDeliveryLimit
     }
 
-    /// The declaration of a queue that keeps what would be lost, as safely as this broker can; none if it exists.
-    func keeper(_ id: QueueID) -> [FixStep] {
+    /// The steps that declare a queue for messages that would otherwise be lost, as safely as this broker allows. Empty
+    /// if the queue exists.
+    func addingSafeQueue(_ id: QueueID) -> [FixStep] {
         guard queuesByID[id] == nil else { return [] }
         let isQuorum = survey.broker.queueTypes.contains(.quorum)
         var arguments: [String: JSONValue] = isQuorum ? ["x-queue-type": "quorum"] : [:]
@@ -144,7 +149,7 @@ struct Auditor {
             arguments["x-delivery-limit"] = .integer(liftedDeliveryLimit)
         }
         let declaration = FixStep.declareQueue(id, arguments: arguments)
-        // Its name may match the very policy that causes the loss. A policy of its own, which does nothing, comes first.
+        // Its name may match the very policy that causes the loss, so it first gets a harmless policy of its own.
         guard policies.matching(id, isQuorum ? .quorumQueue : .classicQueue) != nil else {
             return [declaration]
         }
@@ -154,16 +159,16 @@ struct Auditor {
     }
 
     /// The changes that bind a new queue to an exchange.
-    func keeper(named name: String, behind exchange: ObjectID, key: String = "") -> [FixStep] {
-        keeper(QueueID(vhost: exchange.vhost, name: name))
+    func addingSafeQueue(named name: String, behind exchange: ObjectID, key: String = "") -> [FixStep] {
+        addingSafeQueue(QueueID(vhost: exchange.vhost, name: name))
             + [.bind(BindingInfo(vhost: exchange.vhost, source: exchange.name, destination: name, routingKey: key))]
     }
 
     /// One exchange may lead to thousands of queues. The search ends at this many.
     static let maxRouteQueues = 16
 
-    /// The first queues that a message with a key may reach; without a key, any message. Nil if that cannot be known:
-    /// the audit must not call a path broken that may work.
+    /// The first queues that a message with this key may reach, or any message if the key is nil. The result is nil if
+    /// they cannot be known, because the audit must not report a path as broken that may work.
     func queues(from exchange: ObjectID, key: String?) -> [String]? {
         let route = routing.route(from: exchange, keys: key.map { [Array($0.utf8)] }, limit: Self.maxRouteQueues)
         return route.isComplete ? route.queues.map(\.wrappedValue) : nil

@@ -31,7 +31,7 @@ package struct Release: Hashable, Comparable, Sendable, CustomStringConvertible 
         let oldestSource: Release
         /// The flags that it is the first to require.
         var flags: Set<String> = []
-        /// The rules that it is the first to bring.
+        /// The rules that it introduces.
         var rules: [UpgradeRule] = []
         /// What it changes that the management API cannot show, as instructions.
         var unseen: [String] = []

@@ -2,7 +2,8 @@ import Foundation
 import WarrenBasics
 package import WarrenManagementModel
 
-/// Names are the broker's own: the caller must replace control characters in each line.
+/// The checklist as text and as JSON. Names appear as the broker has them, so the caller must replace control
+/// characters in each line.
 extension UpgradeChecklist {
     private static let withheldCommand =
         "No command is printed, because it could lose messages. Change the policies first, or confirm it in the console's :upgrade panel."
@@ -76,11 +77,16 @@ extension UpgradeChecklist.Item {
                     id.name, policy.pattern, definition,
                 ]
         }
-        return words.map { word in
-            let isPlain =
-                !word.isEmpty && word.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_./:@".contains($0)) }
-            return isPlain ? word : "'" + word.replacing("'", with: #"'\''"#) + "'"
-        }.joined(separator: " ")
+        return words.map(Self.shellQuoted).joined(separator: " ")
+    }
+
+    private static func shellQuoted(_ word: String) -> String {
+        func isPlain(_ character: Character) -> Bool {
+            guard character.isASCII else { return false }
+            return character.isLetter || character.isNumber || "-_./:@".contains(character)
+        }
+        if !word.isEmpty, word.allSatisfy(isPlain) { return word }
+        return "'" + word.replacing("'", with: #"'\''"#) + "'"
     }
 
     package func json(at address: String) -> JSONValue {

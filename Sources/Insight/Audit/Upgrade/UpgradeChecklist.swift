@@ -24,7 +24,8 @@ package struct UpgradeChecklist: Sendable {
 
         /// What else the fix would do, in whole sentences.
         package var sideEffects: [String] = []
-        /// Whether the fix could destroy messages. It is then not printed as a command, which would run without a question.
+        /// Whether the fix could destroy messages. It is then not printed as a command, which would run without
+        /// confirmation.
         package var isFixDestructive = false
 
         /// What to do next, in whole sentences.
@@ -46,7 +47,7 @@ package struct UpgradeChecklist: Sendable {
     package let from: Release
     /// The releases on the way to the goal. The checklist is for the first. Empty if the broker runs the goal already.
     package let steps: [Release]
-    /// In the order in which to fix them.
+    /// The items in the order in which to fix them.
     package var items: [Item] = []
     /// What could not be read, in sentences. With a gap the upgrade is never called safe.
     package let gaps: [String]
@@ -57,6 +58,7 @@ package struct UpgradeChecklist: Sendable {
     /// False for a definitions file.
     private let isLive: Bool
 
+    /// Checks a broker for the next step of its upgrade to `goal`.
     /// - Throws: ``EndpointError/notBegun(_:reason:)`` if no supported path leads to the goal.
     package init(_ snapshot: UpgradeSnapshot, goal: Release) throws(EndpointError) {
         let survey = snapshot.survey
@@ -67,14 +69,15 @@ package struct UpgradeChecklist: Sendable {
         isLive = survey.isLive
         product = isMove ? survey.broker.productTitle : "RabbitMQ " + snapshot.versions.joined(separator: " and ")
         steps = isMove ? [goal] : from.steps(to: goal)
-        guard goal == from || goal > from && steps.last == goal else {
+        let reachesGoal = goal > from && steps.last == goal
+        guard goal == from || reachesGoal else {
             throw .notBegun(
                 "the checklist",
                 reason: goal < from
                     ? "the broker runs \(product), and RabbitMQ cannot be downgraded"
                     : "Warren has no rules for an upgrade from \(product)")
         }
-        let passed = Release.table.filter { from < $0.release && $0.release <= steps.first ?? from }
+        let passed = Release.table.filter { from < $0.release && $0.release <= (steps.first ?? from) }
         let finder = UpgradeFinder(
             snapshot, rules: Set(passed.flatMap(\.rules)), flags: Set(passed.flatMap(\.flags)), goal: goal)
         let rules: [UpgradeRule] = steps.isEmpty ? [.stableFlag] : UpgradeRule.allCases

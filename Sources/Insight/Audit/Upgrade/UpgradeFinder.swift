@@ -6,15 +6,19 @@ import WarrenTopology
 struct UpgradeFinder {
     typealias Item = UpgradeChecklist.Item
 
-    /// RabbitMQ 4.1 refuses less (release notes of 4.1.0).
+    /// RabbitMQ 4.1 refuses a smaller `frame_max`, in bytes (release notes of 4.1.0).
     private static let minFrameMax = 8192
+    /// RabbitMQ 3.12 can be reached only from this patch release of 3.11 or a later one.
+    private static let minPatchOf311 = 18
+    /// RabbitMQ 4.3.5 refuses a topic binding with more `#` wildcards.
+    private static let maxTopicWildcards = 2
 
     private let snapshot: UpgradeSnapshot
     private let auditor: Auditor
-    /// What the releases of this step bring.
+    /// The rules that the releases of this step introduce.
     private let rules: Set<UpgradeRule>
     private let requiredFlags: Set<String>
-    /// Whether a later step denies global QoS. RabbitMQ 4.2 no longer reports who uses it, so it is checked at once.
+    /// Whether a later step denies global QoS. RabbitMQ 4.2 no longer reports who uses it, so it is checked now.
     private let deniesGlobalQoS: Bool
 
     private var survey: BrokerSnapshot { snapshot.survey }
@@ -53,9 +57,11 @@ struct UpgradeFinder {
                 item(rule, .flag, $0.name)
             }
         case .oldPatch:
-            return nodes.filter { Int($0.version?.trimmingPrefix("3.11.") ?? "") ?? .max < 18 }.map {
-                item(rule, .node, $0.name, $0.version ?? "")
+            let outdated = nodes.filter { node in
+                guard let patch = Int(node.version?.trimmingPrefix("3.11.") ?? "") else { return false }
+                return patch < Self.minPatchOf311
             }
+            return outdated.map { item(rule, .node, $0.name, $0.version ?? "") }
         case .smallFrameMax:
             return snapshot.connections.compactMap { connection in
                 guard connection.protocol?.contains("0-9") == true, let size = connection.frameMax,
@@ -70,7 +76,7 @@ struct UpgradeFinder {
         case .topicWildcards:
             return auditor.routing.exchanges.values.filter { $0.type == "topic" }.compactMap { exchange in
                 let keys = exchange.bindings.map(\.routingKey).filter {
-                    $0.split(separator: ".").count { $0 == "#" } > 2
+                    $0.split(separator: ".").count { $0 == "#" } > Self.maxTopicWildcards
                 }
                 return keys.isEmpty
                     ? nil
@@ -97,11 +103,11 @@ struct UpgradeFinder {
         }
     }
 
-    /// A Warren without a data directory calls its nodes "ram" too.
+    /// The nodes of a RabbitMQ. Warren's are left out, because without a data directory it calls its nodes "ram" too.
     private var nodes: [NodeInfo] { survey.broker.product == .rabbitMQ ? survey.nodes : [] }
 
-    /// An experimental flag is never offered: a later release may be unable to upgrade from it. No flag is offered while the
-    /// releases differ, because the broker does not mark all flags as unavailable that are unsafe then.
+    /// An experimental flag is never offered, because a later release may be unable to upgrade from it. No flag is
+    /// offered while the nodes run different releases, because the broker does not mark every flag that is unsafe then.
     private var flags: [Item] {
         let isMixed = snapshot.versions.count > 1
         return snapshot.flags.compactMap { flag in
@@ -116,8 +122,9 @@ struct UpgradeFinder {
     private var globalQoS: [Item] {
         let converted = rules.contains(.mirroredQueue) ? mirrored.flatMap { auditor.consumers[$0.id] ?? [] } : []
         let feedsConverted = Set(converted.compactMap(\.channelDetails?.name))
-        let channels = survey.channels.filter {
-            $0.globalPrefetchCount ?? 0 > 0 && (deniesGlobalQoS || feedsConverted.contains($0.name))
+        let channels = survey.channels.filter { channel in
+            guard (channel.globalPrefetchCount ?? 0) > 0 else { return false }
+            return deniesGlobalQoS || feedsConverted.contains(channel.name)
         }
         let clients = channels.map { channel in
             var details = channel.connectionDetails ?? ChannelDetails(name: channel.name)
@@ -128,13 +135,13 @@ struct UpgradeFinder {
     }
 
     /// On a single node a queue has no mirror to lose, and a temporary queue is not meant to last.
-    private var mirrored: [QueueFacts] {
+    private var mirrored: [AuditedQueue] {
         auditor.nodes.count == 1
             ? []
             : auditor.queues.filter { $0.kind == .classic && $0.policy["ha-mode"] != nil && !$0.isTemporary }
     }
 
-    private func obstacle(to queue: QueueFacts) -> String? {
+    private func obstacle(to queue: AuditedQueue) -> String? {
         queue.info.obstacleToConversion
             ?? auditor.routing.bindingsToQueue[queue.id]?.lazy.compactMap {
                 $0.obstacleToConversion(exchangeType: auditor.routing.exchanges[$0.sourceID]?.type)
@@ -156,8 +163,8 @@ struct UpgradeFinder {
         }
     }
 
-    /// A policy gets its fix only when no queue is left that would lose its mirrors and could be converted, and when its
-    /// other keys cannot reach the temporary queue of a conversion.
+    /// A policy's fix is offered only when every convertible queue that it mirrors has been converted, and when its
+    /// other keys cannot affect the temporary queue of a conversion.
     private func mirroringPolicies(as rule: UpgradeRule) -> [Item] {
         var waiting: [PolicyInfo: Int] = [:]
         for queue in mirrored where obstacle(to: queue) == nil {
@@ -231,7 +238,7 @@ struct UpgradeFinder {
         survey.queues.filter(matches).map { item(rule, $0) }
     }
 
-    /// Brokers do not record who has declared a queue, so its consumers are named.
+    /// Brokers do not record who declared a queue, so the item names its consumers instead.
     private func item(_ rule: UpgradeRule, _ queue: QueueInfo) -> Item {
         let clients = (auditor.consumers[queue.id] ?? []).compactMap {
             ClientIdentity($0.channelDetails, among: snapshot.connections)

@@ -1,5 +1,5 @@
-/// Something that must be dealt with before an upgrade of RabbitMQ. The cases are in the order in which to fix them, and the raw
-/// values are in reports. ``Release/table`` says which release brings which rule.
+/// Something that must be dealt with before an upgrade of RabbitMQ. The cases are in the order in which to fix them,
+/// and the raw values appear in reports. ``Release/table`` says which release introduces which rule.
 package enum UpgradeRule: String, CaseIterable, Sendable {
     case experimentalKhepri = "experimental-khepri"
     case oldPatch = "old-patch"
@@ -26,8 +26,14 @@ package enum UpgradeRule: String, CaseIterable, Sendable {
         case risk = "the upgrade may fail"
         case loss = "messages may be lost"
 
-        /// For `--fail-on`, and for colours.
-        package var severity: Severity { self == .node ? .critical : self == .behaviour ? .note : .warning }
+        /// The severity that `--fail-on` compares, and that decides the colour.
+        package var severity: Severity {
+            switch self {
+            case .node: .critical
+            case .client, .risk, .loss: .warning
+            case .behaviour: .note
+            }
+        }
     }
 
     package var impact: Impact {

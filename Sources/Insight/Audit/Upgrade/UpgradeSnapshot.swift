@@ -14,9 +14,9 @@ package struct UpgradeSnapshot: Sendable {
     package init(_ survey: BrokerSnapshot) throws(EndpointError) {
         let broker = survey.broker
         self.survey = survey
+        func numbers(_ version: String) -> [Int] { version.split(separator: ".").map { Int($0) ?? 0 } }
         versions = Set(survey.nodes.compactMap(\.version) + [broker.version]).sorted {
-            $0.split(separator: ".").map { Int($0) ?? 0 }.lexicographicallyPrecedes(
-                $1.split(separator: ".").map { Int($0) ?? 0 })
+            numbers($0).lexicographicallyPrecedes(numbers($1))
         }
         if let reason = broker.obstacleToUpgradeChecklist { throw .notBegun("the checklist", reason: reason) }
         if survey.isVersionAssumed {
@@ -36,6 +36,7 @@ package struct UpgradeSnapshot: Sendable {
     }
 
     /// Reads all vhosts, because an upgrade affects all of them. A list that the user may not read becomes a gap.
+    /// - Throws: If a request fails, or as ``init(_:)``.
     package static func read(_ endpoint: any Inspecting) async throws(EndpointError) -> UpgradeSnapshot {
         var snapshot = try UpgradeSnapshot(try await BrokerSnapshot.read(endpoint))
         snapshot.connections =
@@ -61,7 +62,8 @@ package struct UpgradeSnapshot: Sendable {
 }
 
 extension EndpointCapabilities {
-    /// Nil for RabbitMQ, and for Warren, whose users may move to RabbitMQ.
+    /// Why there is no checklist for this product. It is nil for RabbitMQ, and for Warren, whose users may move to
+    /// RabbitMQ.
     package var obstacleToUpgradeChecklist: String? {
         [.rabbitMQ, .warren].contains(product) ? nil : "\(product.name) has no upgrade checklist"
     }

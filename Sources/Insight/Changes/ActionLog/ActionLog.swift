@@ -1,11 +1,11 @@
 package import Foundation
 import WarrenPOSIX
 
-/// The file every change is appended to, one JSON object a line, readable by its owner only.
+/// The file to which every change is appended, one JSON object per line. Only its owner can read it.
 package struct ActionLog: Sendable {
     package var file: URL
 
-    /// A log in a file; the file and its folder are made with the first line.
+    /// Creates a log. The file and its directory are created when the first line is written.
     package init(file: URL) { self.file = file }
 
     /// `$XDG_STATE_HOME/warren/actions.jsonl`, by default under `~/.local/state`
@@ -18,10 +18,11 @@ package struct ActionLog: Sendable {
     }
 
     /// Appends one line.
+    /// - Throws: If the file cannot be written.
     package func append(_ record: ActionRecord) throws { try file.appendLines([record], called: "the action log") }
 
-    /// Moves whose process was killed and that were not reported yet. Each gets an end in the log, so that it is
-    /// reported only once. Call this before this process moves anything.
+    /// Returns the moves whose process was killed, and that were not reported yet. Each gets an end record in the log,
+    /// so that it is reported only once. Call this before this process moves anything.
     package func claimInterruptedMoves() throws -> [ActionRecord] {
         let path = file.path(percentEncoded: false)
         guard FileManager.default.fileExists(atPath: path) else { return [] }
@@ -40,17 +41,21 @@ package struct ActionLog: Sendable {
         }
         // This process has begun no move yet, so a move with its id belongs to an earlier process. In a container the
         // id is always the same.
-        let interrupted = open.filter { $0.process == getpid() || (kill($0.process, 0) != 0 && errno == ESRCH) }
+        let interrupted = open.filter { $0.process == getpid() || Self.hasEnded($0.process) }
         for record in interrupted { try append(record.interrupted(at: Date())) }
         return interrupted
     }
 
+    /// Signal 0 only checks whether a process exists.
+    private static func hasEnded(_ process: Int32) -> Bool { kill(process, 0) != 0 && errno == ESRCH }
+
+    /// How much of the end of the file is searched for interrupted moves.
     private static let readBytes: UInt64 = 1 << 20
 }
 
 extension URL {
-    /// Appends JSON lines to a file that only its owner may read, and returns the file's size. One `write` in append
-    /// mode, so that lines of several consoles do not mix.
+    /// Appends JSON lines to a file that only its owner may read, and returns the file's size. It makes one `write` in
+    /// append mode, so that the lines of several consoles do not mix.
     @discardableResult
     package func appendLines(_ lines: [some Encodable], called name: String) throws -> Int {
         let path = path(percentEncoded: false)

@@ -11,7 +11,7 @@ extension ActionRecord {
             "\(action) \(name)\(to) was interrupted: up to \(MoveOrder.window.grouped) messages may be duplicated, at \(endpoint)"
     }
 
-    /// Turns the record of a change that was sent into that of its end.
+    /// Turns the record of a requested change into the record of its result.
     package mutating func end(with result: Result<MutationResult, EndpointError>, at time: Date) {
         self.time = Self.text(of: time)
         switch result {
@@ -36,8 +36,8 @@ extension ActionRecord {
 }
 
 extension ActionLog {
-    /// Logs a change of the command line before and after `run`, as the console logs its own. Nothing runs if the first line
-    /// cannot be written.
+    /// Logs a change that is made from the command line, before and after `run`, as the console does. Nothing runs if
+    /// the first line cannot be written.
     /// - Throws: The error of `run`, or that of the log.
     package func record<Value>(
         _ record: ActionRecord, result: (Value) -> MutationResult, _ run: () async throws -> Value

@@ -15,7 +15,7 @@ package struct ActionRecord: Codable, Hashable, Sendable {
         case unknown
     }
 
-    /// When, by the wall clock, ISO 8601 with fractions of a second, UTC.
+    /// The wall-clock time in UTC, as ISO 8601 with fractional seconds.
     package var time: String
     /// The address of the endpoint, without user and password.
     package var endpoint: String
@@ -25,7 +25,7 @@ package struct ActionRecord: Codable, Hashable, Sendable {
     package var kind: String
     /// The object's vhost; empty for a connection.
     package var vhost: String
-    /// The object's name; of a binding, its destination's.
+    /// The object's name. For a binding, this is the name of its destination.
     package var name: String
     /// Details of the change, such as the settings of a declaration, the conditions of a deletion, or the routing key
     /// of a binding.
@@ -62,7 +62,8 @@ package struct ActionRecord: Codable, Hashable, Sendable {
                 .time(includingFractionalSeconds: true))
     }
 
-    /// Whether messages may be at two places if it is killed: a move, a restore, or a save that takes them.
+    /// Whether messages may exist in two places if the process is killed: a move, a restore, or a save that removes
+    /// them.
     var isMove: Bool { settings["keeps"] == .bool(false) }
 
     /// The end record of a change whose process was killed.

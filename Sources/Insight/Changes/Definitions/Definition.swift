@@ -14,6 +14,7 @@ package struct Definition: Hashable, Sendable {
             case .topicPermission: "topic permission"
             case .globalParameter: "global parameter"
             case .operatorPolicy: "operator policy"
+            // These nouns equal the names of their cases.
             default: "\(self)"
             }
         }
@@ -100,7 +101,7 @@ extension BrokerDefinitions {
             + (policies ?? []).map(\.vhost) + (parameters ?? []).map(\.vhost)
     }
 
-    /// Whether they have the list of a kind. A file without it says nothing about such items.
+    /// Whether they include the list for a kind of item. A file without that list says nothing about such items.
     package func has(_ kind: Definition.Kind) -> Bool {
         switch kind {
         case .vhost, .vhostSetting: vhosts != nil
@@ -116,7 +117,7 @@ extension BrokerDefinitions {
         }
     }
 
-    /// The items by their IDs; of two with the same ID the last one. `vhost` replaces the vhost of the topology.
+    /// The items by their IDs. If two have the same ID, the last one wins. `vhost` replaces the vhost of the topology.
     package func items(in vhost: String? = nil) -> [Definition.ID: Definition] {
         var all = (vhosts ?? []).flatMap(Definition.of) + (users ?? []).flatMap { Definition.of(withAlgorithm($0)) }
         all += (permissions ?? []).map(Definition.of) + (topicPermissions ?? []).map(Definition.of)
@@ -125,9 +126,11 @@ extension BrokerDefinitions {
         all += (policies ?? []).map { Definition.of($0, in: vhost ?? $0.vhost) }
         all += (exchanges ?? []).filter { !$0.isReserved }.map { Definition.of(exchange: $0, in: vhost ?? $0.vhost) }
         all += (queues ?? []).filter { !$0.isReserved }.map { Definition.of(queue: $0, in: vhost ?? $0.vhost) }
-        all += (bindings ?? []).filter {
-            !$0.source.isEmpty && !($0.destinationType == .queue && $0.destination.hasPrefix("amq."))
-        }.map { Definition.of($0, in: vhost ?? $0.vhost) }
+        let importable = (bindings ?? []).filter { binding in
+            let leadsToReservedQueue = binding.destinationType == .queue && binding.destination.hasPrefix("amq.")
+            return !binding.source.isEmpty && !leadsToReservedQueue
+        }
+        all += importable.map { Definition.of($0, in: vhost ?? $0.vhost) }
         return Dictionary(all.map { ($0.id, $0) }) { $1 }
     }
 
@@ -145,7 +148,9 @@ extension BrokerDefinitions {
 
 extension Definition {
     /// The names of the settings of a vhost, besides its limits.
-    static let (description, tags, defaultQueueType) = ("description", "tags", "default queue type")
+    static let description = "description"
+    static let tags = "tags"
+    static let defaultQueueType = "default queue type"
 
     /// Each setting is an item of its own, so that a file with only the vhost's name removes none.
     fileprivate static func of(_ vhost: VhostMetadata) -> [Definition] {
@@ -162,7 +167,7 @@ extension Definition {
             }
     }
 
-    /// A hash is no field: it is salted, so the same password has another hash on every broker.
+    /// The hash is not compared. It is salted, so the same password has a different hash on every broker.
     fileprivate static func of(_ user: UserInfo) -> [Definition] {
         let hasPassword = user.password != nil || !user.passwordHash.isEmpty
         let fields = ["tags": words(user.tags), "login": hasPassword ? "with a password" : "without a password"]
@@ -174,17 +179,19 @@ extension Definition {
             }
     }
 
-    fileprivate static func of(_ may: PermissionInfo) -> Definition {
+    fileprivate static func of(_ permission: PermissionInfo) -> Definition {
         let fields: [String: JSONValue] = [
-            "configure": .string(may.configure), "write": .string(may.write), "read": .string(may.read),
+            "configure": .string(permission.configure), "write": .string(permission.write),
+            "read": .string(permission.read),
         ]
-        return Definition(ID(.permission, may.vhost, may.user), fields, .setting(.permission(may)))
+        return Definition(ID(.permission, permission.vhost, permission.user), fields, .setting(.permission(permission)))
     }
 
-    fileprivate static func of(_ may: TopicPermissionInfo) -> Definition {
+    fileprivate static func of(_ permission: TopicPermissionInfo) -> Definition {
         Definition(
-            ID(.topicPermission, may.vhost, may.user, may.exchange),
-            ["write": .string(may.write), "read": .string(may.read)], .setting(.topicPermission(may)))
+            ID(.topicPermission, permission.vhost, permission.user, permission.exchange),
+            ["write": .string(permission.write), "read": .string(permission.read)],
+            .setting(.topicPermission(permission)))
     }
 
     fileprivate static func of(_ parameter: GlobalParameter) -> Definition {
@@ -216,8 +223,10 @@ extension Definition {
 
     fileprivate static func of(_ policy: BrokerDefinitions.Policy, in vhost: String?) -> Definition {
         var policy = policy
+        policy.vhost = vhost
         // LavinMQ imports no policy without these fields.
-        (policy.vhost, policy.appliesTo, policy.priority) = (vhost, policy.appliesTo ?? "all", policy.priority ?? 0)
+        policy.appliesTo = policy.appliesTo ?? "all"
+        policy.priority = policy.priority ?? 0
         let own: [String: JSONValue?] = [
             "pattern": .string(policy.pattern), "apply-to": policy.appliesTo.map(JSONValue.string),
             "priority": policy.priority.map(JSONValue.integer),
@@ -228,7 +237,8 @@ extension Definition {
 
     fileprivate static func of(exchange: BrokerDefinitions.Declaration, in vhost: String?) -> Definition {
         var exchange = exchange
-        (exchange.vhost, exchange.internal) = (vhost, exchange.internal ?? false)
+        exchange.vhost = vhost
+        exchange.internal = exchange.internal ?? false
         return Definition(ID(.exchange, vhost, exchange.name), fields(exchange), .exchange(exchange))
     }
 
@@ -262,7 +272,7 @@ extension Definition {
         return fields
     }
 
-    /// Tags in one order; nil for none.
+    /// The tags, sorted and without duplicates; nil if there are none.
     private static func words(_ tags: [String]) -> JSONValue? {
         tags.isEmpty ? nil : .string(Set(tags).sorted().joined(separator: " "))
     }

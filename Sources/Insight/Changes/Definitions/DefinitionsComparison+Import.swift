@@ -43,14 +43,15 @@ extension DefinitionsComparison {
         }
     }
 
-    /// Sends the differences that an import can remove, and nothing else. After an error a part may be there.
+    /// Sends the differences that an import can resolve, and nothing else. After an error, some may have been applied.
     ///
     /// Users, vhosts and limits are set one by one, because in definitions the brokers treat them differently: RabbitMQ
     /// erases the description of a vhost that has only a name, LavinMQ ignores descriptions and drops the permissions of
     /// a user that it has already, and only RabbitMQ replaces all limits of a vhost.
     ///
-    /// What moves or drops messages goes last, in requests of its own: policies, then shovels and federation. In one
-    /// request, RabbitMQ lets a shovel declare a quorum queue of the same import as a classic one.
+    /// Items that can move or drop messages are sent last, in separate requests: policies, then shovels and federation.
+    /// In a single request, RabbitMQ would let a shovel declare a quorum queue of the same import as a classic one.
+    /// - Throws: The error of the first request that fails.
     package func send(to endpoint: any Inspecting) async throws(EndpointError) {
         let endpoint = try endpoint.configuring
         let sent = differences.filter(\.isSent)
@@ -64,8 +65,8 @@ extension DefinitionsComparison {
             switch difference.item.content {
             case .setting(.vhost): break
             case .setting(.user(let user)) where user.name.exact != broker.user?.name.exact: first.append(.user(user))
-            case .setting(.permission(let may)): rest.permissions.add(may)
-            case .setting(.topicPermission(let may)): rest.topicPermissions.add(may)
+            case .setting(.permission(let permission)): rest.permissions.add(permission)
+            case .setting(.topicPermission(let permission)): rest.topicPermissions.add(permission)
             case .setting(.globalParameter(let parameter)): rest.globalParameters.add(parameter)
             case .setting(.operatorPolicy(let policy)): operatorPolicies.append(policy)
             // A limit must not refuse the queues of this import.
@@ -88,7 +89,7 @@ extension DefinitionsComparison {
         try await endpoint.set(last.filter { $0.id.kind != .user } + last.filter { $0.id.kind == .user })
     }
 
-    /// The vhosts that are new or get a setting, each with the settings that stay.
+    /// The vhosts that are new or have a changed setting, each including its unchanged settings.
     private func vhosts(_ sent: [Definition]) -> [VhostMetadata] {
         var vhosts: [ExactName: VhostMetadata] = [:]
         for item in sent {

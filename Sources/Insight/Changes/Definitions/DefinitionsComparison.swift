@@ -9,8 +9,8 @@ package struct DefinitionsComparison: Hashable, Sendable {
         package let vhost: String?
         package let takesPasswords: Bool
 
-        /// Compares only one vhost if `vhost` names one. Hashes are salted, so users that both sides have keep their
-        /// passwords; with `takesPasswords` another hash is a difference.
+        /// Compares only one vhost if `vhost` names one. Hashes are salted, so users that exist on both sides keep
+        /// their passwords. With `takesPasswords`, a different hash counts as a difference.
         package init(source: DefinitionsSource, vhost: String?, takesPasswords: Bool) {
             self.source = source
             self.vhost = vhost
@@ -20,7 +20,8 @@ package struct DefinitionsComparison: Hashable, Sendable {
         /// The request that checks an import. The broker has salted a plain password, so its hash differs again.
         package var afterImport: Request { Request(source: source, vhost: vhost, takesPasswords: false) }
 
-        /// Reads the broker and compares it. Throws `EndpointError.notBegun` if the source does not fit `vhost`.
+        /// Reads the broker's definitions and compares them with the source.
+        /// - Throws: `EndpointError.notBegun` if the source does not fit `vhost`, or the error of a request.
         package func compare(with endpoint: any Inspecting) async throws(EndpointError) -> DefinitionsComparison {
             try DefinitionsComparison(self, try await .read(endpoint), broker: try await endpoint.capabilities())
         }
@@ -30,7 +31,7 @@ package struct DefinitionsComparison: Hashable, Sendable {
     package let broker: EndpointCapabilities
     /// The items of the broker.
     package let present: [Definition.ID: Definition]
-    /// By verdict, kind, vhost and name.
+    /// The differences, sorted by verdict, kind, vhost and name.
     package private(set) var differences: [Difference] = []
     /// The number of items that are the same on both sides.
     private(set) var equalCount = 0
@@ -59,7 +60,7 @@ package struct DefinitionsComparison: Hashable, Sendable {
         if let vhost = request.vhost, ids.allSatisfy({ wanted[$0] == nil }) {
             throw .notBegun("the comparison", reason: "\(request.source.name) has nothing in vhost '\(vhost)'")
         }
-        // What an item depends on comes before it.
+        // In the order of the IDs, each item comes after those that it depends on.
         var added: [Definition.ID: Definition] = [:]
         for id in ids where (wanted[id] ?? present[id])?.user.map(unexported.contains(name:)) != true {
             var old = present[id]
@@ -76,7 +77,7 @@ package struct DefinitionsComparison: Hashable, Sendable {
         differences.sort { ($0.verdict.label.rank, $0.item.id) < ($1.verdict.label.rank, $1.item.id) }
     }
 
-    /// Makes an item of the source what the import would send, where that depends on the broker's state.
+    /// Changes an item of the source to what the import would send, where that depends on the broker's state.
     private mutating func adjust(
         _ old: inout Definition?, _ new: inout Definition?, _ sent: [Definition.ID: Definition]
     ) {
@@ -118,7 +119,8 @@ package struct DefinitionsComparison: Hashable, Sendable {
         if difference.isInBoth, id.kind == .queue || id.kind == .exchange {
             return "an existing \(id.kind.noun) cannot be changed; delete it first"
         }
-        if id.kind == .vhost || id.kind == .user, ["", ".", ".."].contains(item.title) {
+        let name = id.kind == .vhost ? id.vhost : id.names.first
+        if id.kind == .vhost || id.kind == .user, name?.urlProblem != nil {
             return "the management API cannot address this name"
         }
         if let lack = lack(of: item) { return "\(broker.productTitle) \(lack)" }
@@ -136,7 +138,7 @@ package struct DefinitionsComparison: Hashable, Sendable {
         }
     }
 
-    /// What the broker lacks to hold an item, as the rest of a sentence; nil if it lacks nothing.
+    /// Why the broker cannot store an item, as the rest of a sentence; nil if it can.
     private func lack(of item: Definition) -> String? {
         let name = item.id.names.first
         let value = item.fields["value"]?.stringValue ?? ""
@@ -178,8 +180,8 @@ package struct DefinitionsComparison: Hashable, Sendable {
             (differences.count { $0.verdict == .changed }, "to change"),
             (blockedCount, "cannot be imported"), (differences.count { $0.verdict == .onlyHere }, "only here"),
         ].filter { $0.0 > 0 }.map { "\($0.grouped) \($1)" }
-        return ((isEqual ? ["no differences"] : counts) + ["\(equalCount.grouped) equal"]).joined(
-            separator: ", ")
+        let parts = (isEqual ? ["no differences"] : counts) + ["\(equalCount.grouped) equal"]
+        return parts.joined(separator: ", ")
     }
 
     /// What was not compared, in whole sentences.

@@ -6,17 +6,18 @@ import WarrenMonitor
 
 /// The definitions of a broker or of a file: one side of a comparison.
 package struct DefinitionsSource: Hashable, Sendable {
-    /// Largest file that is read, bytes: as much as a reply of a broker may have.
+    /// The maximum size of a file in bytes, which equals the limit for a broker's reply.
     static let maxFileSize = 64 << 20
 
     /// The file's path, the context's name or the broker's address, without a password.
     package var name: String
-    /// They hold hashes, and the passwords in URIs.
+    /// The definitions, including password hashes and the passwords in URIs.
     package internal(set) var definitions: BrokerDefinitions
     /// Users that the broker has but does not export: those of Warren's option `--user`.
     var unexportedUsers: [String] = []
 
-    /// The same without the keys that mirror classic queues, which RabbitMQ 4 refuses. A policy with no other key is left out.
+    /// A copy without the keys that mirror classic queues, which RabbitMQ 4 refuses. A policy with no other key is left
+    /// out.
     package var withoutMirroring: DefinitionsSource {
         var source = self
         source.definitions.policies = definitions.policies?.compactMap { policy in
@@ -96,13 +97,14 @@ package struct DefinitionsSource: Hashable, Sendable {
         // LavinMQ exports the bindings of the default exchange and of exclusive queues, which no broker can import.
         let queues = Set((definitions.queues ?? []).map { [$0.vhost?.exact, $0.name.exact] })
         definitions.bindings = definitions.bindings?.filter { binding in
-            !binding.source.isEmpty
-                && (binding.destinationType == .exchange
-                    || queues.contains([binding.vhost?.exact, binding.destination.exact]))
+            guard !binding.source.isEmpty else { return false }
+            return binding.destinationType == .exchange
+                || queues.contains([binding.vhost?.exact, binding.destination.exact])
         }
     }
 
-    /// Reads a file in the format of RabbitMQ's export. Throws `EndpointError.notBegun` with what is wrong and where.
+    /// Reads a file in the format of RabbitMQ's export.
+    /// - Throws: `EndpointError.notBegun` with what is wrong and where.
     package static func read(file path: String) throws(EndpointError) -> DefinitionsSource {
         func failure(_ reason: String) -> EndpointError { .notBegun("the comparison", reason: "\(path) \(reason)") }
         var status = stat()
@@ -132,7 +134,8 @@ package struct DefinitionsSource: Hashable, Sendable {
         return String(decoding: try encoder.encode(definitions), as: UTF8.self)
     }
 
-    /// Writes a new file that only its owner can read. Throws `EndpointError.notBegun` if the file exists.
+    /// Writes a new file that only its owner can read.
+    /// - Throws: `EndpointError.notBegun` if the file exists, or cannot be written.
     package func write(file path: String) throws(EndpointError) {
         func failure(_ reason: String) -> EndpointError { .notBegun("the export", reason: "\(path) \(reason)") }
         let descriptor = open(Self.expanded(path), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
@@ -144,7 +147,7 @@ package struct DefinitionsSource: Hashable, Sendable {
             try file.write(contentsOf: Data((try json() + "\n").utf8))
             try file.synchronize()
         } catch {
-            // A part of a file must not be taken for a backup.
+            // A partial file must not be mistaken for a backup.
             unlink(Self.expanded(path))
             throw failure("cannot be written: \(error.systemReason)")
         }
@@ -159,7 +162,7 @@ package struct DefinitionsSource: Hashable, Sendable {
         ].compactMap { count, noun in count.map { $0.counting(noun) } }.joined(separator: ", ")
     }
 
-    /// No shell expands what is typed into a form.
+    /// Expands `~/`, because no shell does that for a path that is typed into a form.
     private static func expanded(_ path: String) -> String {
         guard path.hasPrefix("~/"), let home = ProcessInfo.processInfo.environment["HOME"] else { return path }
         return home + path.dropFirst()
@@ -192,7 +195,7 @@ package struct OtherBroker: Hashable, Sendable {
 }
 
 extension BrokerDefinitions.Declaration {
-    /// Whether the broker has made it, or its name: no import declares it.
+    /// Whether its name is reserved for the broker, so that no import declares it.
     package var isReserved: Bool { name.isEmpty || name.hasPrefix("amq.") }
 
     /// The type of a queue; nil if it names none. RabbitMQ since 3.13 has it in a field and among the arguments.
@@ -217,7 +220,8 @@ extension DecodingError {
 }
 
 extension Inspecting {
-    /// The same endpoint with its settings. Throws if it has none.
+    /// The same endpoint as one whose settings can be read and changed.
+    /// - Throws: `EndpointError.notBegun` if it has no settings.
     package var configuring: any Inspecting & Configuring {
         get throws(EndpointError) {
             if let endpoint = self as? any Inspecting & Configuring { return endpoint }

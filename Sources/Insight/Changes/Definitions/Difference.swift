@@ -7,7 +7,7 @@ package struct Difference: Hashable, Sendable {
         case added
         /// Both have it, and an import replaces it.
         case changed
-        /// The source has it or has it differently, but an import leaves the broker as it is, for this reason.
+        /// The item is new or different in the source, but an import cannot apply it, for this reason.
         case blocked(String)
         /// Only the broker has it, and an import deletes nothing.
         case onlyHere
@@ -43,7 +43,12 @@ package struct Difference: Hashable, Sendable {
         guard let item = source ?? here, here?.fields != source?.fields else { return nil }
         self.item = item
         isInBoth = here != nil && source != nil
-        verdict = isInBoth ? .changed : source == nil ? .onlyHere : .added
+        verdict =
+            switch (here, source) {
+            case (nil, _): .added
+            case (_, nil): .onlyHere
+            default: .changed
+            }
         let old = here?.fields ?? [:]
         let new = source?.fields ?? [:]
         fields = Set(old.keys).union(new.keys).sorted().filter { old[$0] != new[$0] }.map { name in
@@ -60,7 +65,9 @@ package struct Difference: Hashable, Sendable {
     }
 
     private static func shown(_ value: JSONValue?, _ name: String) -> String? {
-        value.map { JSONValue.isSecret(name) ? .hiddenPassword : $0 == "" ? "\"\"" : "\($0.hidingPasswords)" }
+        guard let value else { return nil }
+        if JSONValue.isSecret(name) { return .hiddenPassword }
+        return value == "" ? "\"\"" : "\(value.hidingPasswords)"
     }
 
     /// Whether an import sends it.

@@ -3,7 +3,7 @@ import WarrenTopology
 
 /// What changes do to shovels and federation links, as seen on RabbitMQ 4.3.6.
 extension SideEffectFinder {
-    /// Stops forwarders in good order, whether or not they start again. One that is not connected holds no messages, and
+    /// Stops forwarders gracefully, whether or not they start again. One that is not connected holds no messages, and
     /// cannot delete its backlog.
     mutating func stop(_ forwarders: [Forwarder]) throws(Part) {
         for forwarder in forwarders where forwarder.isConnected != false {
@@ -34,10 +34,8 @@ extension SideEffectFinder {
             // The broker refuses a value of the wrong shape, and says why.
             for setting in (try? parameter.settings(in: id.vhost)) ?? [] { try set(setting) }
         }
-        guard
-            [Forwarders.shovelComponent, Forwarders.upstreamComponent, Forwarders.upstreamSetComponent].contains(
-                component)
-        else { return }
+        let components = [Forwarders.shovelComponent, Forwarders.upstreamComponent, Forwarders.upstreamSetComponent]
+        guard components.contains(component) else { return }
         let forwarders = try topology.forwarders()
         guard forwarders.value(of: component, id) != value else { return }
         edits.parameters.append(parameter)
@@ -51,7 +49,7 @@ extension SideEffectFinder {
                 warn(.shovelDrains(source: source.title), of: id.name)
             }
         case Forwarders.upstreamComponent where value == .null: try stop(try allLinks().filter { $0.id == id })
-        // The broker restarts more links than the parameter belongs to.
+        // The broker also restarts the links of upstreams with the same name in other vhosts.
         case Forwarders.upstreamComponent: try stop(try allLinks().filter { $0.id.name.exact == id.name.exact })
         default: try stop(try allLinks())
         }
@@ -103,7 +101,7 @@ extension SideEffectFinder {
         }
     }
 
-    /// Finds those whose exchange stays, but loses its last queue.
+    /// Finds the forwarders whose destination exchange remains, but loses its last queue.
     mutating func findForwardersWithoutRoute() throws(Part) {
         let vhosts = Set(edits.removedBindings.map(\.vhost.exact))
         guard !vhosts.isEmpty else { return }
@@ -120,7 +118,7 @@ extension SideEffectFinder {
         }
     }
 
-    /// For a question about all forwarders. It notes those that the user cannot see.
+    /// All forwarders that the user can see. If there may be others, that is recorded as not checked.
     mutating func visibleForwarders() throws(Part) -> Forwarders {
         let forwarders = try topology.forwarders()
         if let gap = forwarders.gap {

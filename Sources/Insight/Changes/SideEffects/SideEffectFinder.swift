@@ -2,8 +2,8 @@ import WarrenManagementModel
 import WarrenMessagesModel
 import WarrenTopology
 
-/// Decides the side effects of a change, by the rules that RabbitMQ and Warren share. It only computes: a part of the
-/// topology that it needs and lacks is thrown.
+/// Works out the side effects of a change, by the rules that RabbitMQ and Warren share. It makes no requests. If it
+/// needs a part of the topology that has not been read, it throws that part.
 struct SideEffectFinder {
     typealias Part = TopologyExcerpt.Part
 
@@ -14,20 +14,20 @@ struct SideEffectFinder {
         let key: String?
         let count: Int
         var isExact = true
-        /// The queues that have dead-lettered on this path. A cycle ends at the first queue that comes again.
+        /// The queues that have dead-lettered on this path. A cycle ends at the first queue that is reached again.
         var origins: Set<QueueID> = []
     }
 
-    /// Dead letters are followed through so many exchanges. The paths of a dense topology are too many to count.
+    /// The maximum number of batches that are followed. A dense topology has too many paths to follow all dead letters.
     private static let maxBatches = 1_000
 
     let topology: TopologyExcerpt
     var effects = SideEffects()
     var edits = TopologyEdits()
-    /// The moves and conversions among the changes. Their plans have further words.
+    /// The moves and conversions among the changes. Their plans describe them further.
     private(set) var moves: [MoveOrder] = []
     private(set) var conversions: [TopologyExcerpt.Conversion] = []
-    /// What is judged together once all changes are known.
+    /// The closed connections and converted queues, which are evaluated together once all changes are known.
     var closed: [ConnectionInfo] = []
     private var converted: [QueueID] = []
     /// The ready messages and the rules of the queues in which the change alters them.
@@ -121,14 +121,14 @@ struct SideEffectFinder {
         for id in ids { try remove(try topology.bindings(.toQueue(id))) }
     }
 
-    /// Returns the bindings that go with the exchange.
+    /// Deletes an exchange, and returns the bindings that are deleted with it.
     private mutating func delete(exchange id: ObjectID) throws(Part) -> [BindingInfo] {
         edits.deletedExchanges.insert(id)
         return try topology.bindings(.fromExchange(id)) + topology.bindings(.toExchange(id))
     }
 
-    /// An auto-delete exchange goes with the last binding that leads from it, and may be the last destination of
-    /// another.
+    /// Removes bindings. An auto-delete exchange is deleted with the last binding that leads from it, which may in turn
+    /// remove the last binding of another exchange.
     private mutating func remove(_ bindings: [BindingInfo]) throws(Part) {
         var waiting = bindings
         while !waiting.isEmpty {
@@ -208,7 +208,7 @@ struct SideEffectFinder {
     private mutating func warnOfDeliveries(to consumers: [ConsumerInfo], from id: QueueID) throws(Part) {
         guard let queue = try topology.settings(of: id), queue.type != .stream else { return }
         if consumers.contains(where: { $0.ackRequired == false }) { warn(.automaticAcks, of: id.name) }
-        // Under the default limit, a message is hardly ever one return from its end.
+        // With the default limit, it is very unlikely that one more return drops a message.
         let behaviour = QueueBehaviour(queue, on: try topology.broker())
         guard let limit = behaviour.deliveryLimit?.limit, limit < QueueBehaviour.defaultDeliveryLimit,
             !behaviour.hasDeadLetterExchange
@@ -220,12 +220,12 @@ struct SideEffectFinder {
     private mutating func delete(
         exclusive queue: QueueInfo, consumedBy consumers: [ConsumerInfo], ifOwnerIsAmong connections: [ConnectionInfo]
     ) throws(Part) {
-        let near = connections.filter { $0.node == nil || queue.node == nil || $0.node == queue.node }
-        guard !near.isEmpty else { return }
+        let onSameNode = connections.filter { $0.node == nil || queue.node == nil || $0.node == queue.node }
+        guard !onSameNode.isEmpty else { return }
         var owner = consumers.compactMap(\.channelDetails?.connectionName).first
         if owner == nil { owner = try topology.owner(of: queue) }
         if owner == nil { warn(.unknownOwner, of: queue.name) }
-        if near.contains(where: { $0.name == owner }), let figures = try topology.figures(of: queue.id) {
+        if onSameNode.contains(where: { $0.name == owner }), let figures = try topology.figures(of: queue.id) {
             effects.exclusiveQueues.append(figures)
         }
     }
@@ -249,8 +249,8 @@ struct SideEffectFinder {
         guard let rules = try rules(of: id), rules.limitsLength, !rules.refusesWhenFull,
             let queue = try topology.figures(of: id)
         else { return }
-        // Before its deletion a queue gets its messages back, and dead-letters what is too much. Only RabbitMQ deletes
-        // an auto-delete queue before that.
+        // A queue gets its messages back before it is deleted, and dead-letters the excess. The exception is an
+        // auto-delete queue on RabbitMQ, which is deleted first.
         let isDeletedFirst = try topology.broker().product == .rabbitMQ && queue.autoDelete == true
         if edits.deletedQueues.contains(id), rules.deadLetterExchange == nil || isDeletedFirst {
             return
@@ -324,7 +324,8 @@ struct SideEffectFinder {
 
     private mutating func warnOfExpiry(in queue: QueueInfo, from old: QueueRules, to new: QueueRules) {
         func shortened(_ key: String) -> Int? {
-            new[key]?.integerValue.flatMap { $0 < old[key]?.integerValue ?? .max ? $0 : nil }
+            guard let value = new[key]?.integerValue else { return nil }
+            return value < (old[key]?.integerValue ?? .max) ? value : nil
         }
         if let ttl = shortened("message-ttl") { warn(.messagesExpire(milliseconds: ttl), of: queue.name) }
         if let time = shortened("expires") { warn(.queueExpires(milliseconds: time), of: queue.name) }
@@ -350,7 +351,8 @@ struct SideEffectFinder {
         guard excess > 0 else { return }
         var overflow = effects.overflows[queue.id] ?? SideEffects.Overflow()
         overflow.count = [overflow.count, excess].saturatedSum
-        overflow.isExact = overflow.isExact && isExact && rules.maxBytes == nil && queue.consumers ?? 0 == 0
+        let hasConsumers = (queue.consumers ?? 0) != 0
+        overflow.isExact = overflow.isExact && isExact && rules.maxBytes == nil && !hasConsumers
         if let exchange = rules.deadLetterExchange {
             let batch = Batch(
                 exchange: ObjectID(vhost: queue.vhost, name: exchange), key: rules.deadLetterKey, count: excess,

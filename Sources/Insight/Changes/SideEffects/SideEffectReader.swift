@@ -7,7 +7,8 @@ import WarrenTopology
 /// Reads what ``SideEffectFinder`` asks for, and adds the plans of moves and the audit's findings to its result.
 /// It keeps what it has read, so one reader can judge several alternatives at little cost.
 struct SideEffectReader {
-    /// The audit needs every queue and binding of a vhost. On a larger one that would delay each dialog by seconds.
+    /// The audit needs every queue and binding of a vhost. With more queues than this, it would delay each dialog by
+    /// seconds.
     private static let maxAuditedQueues = 2_000
     /// The policy keys with which a queue drops messages.
     private static let limits = ["message-ttl", "expires", "max-length", "max-length-bytes", "delivery-limit"]
@@ -44,7 +45,7 @@ struct SideEffectReader {
         await topology.readAhead([.queues(vhost), .exchanges(vhost), .bindings(.all(vhost: vhost))], at: endpoint)
     }
 
-    /// Asks a question again and again, each time with the part of the topology that it has missed.
+    /// Evaluates `question` repeatedly, each time after reading the part of the topology that it lacked.
     private mutating func answer<Value>(_ question: (TopologyExcerpt) throws(TopologyExcerpt.Part) -> Value)
         async throws(EndpointError) -> Value
     {
@@ -57,7 +58,7 @@ struct SideEffectReader {
 
     // MARK: Plans
 
-    /// A sentence that several plans share comes once. The others begin with the name of their queue.
+    /// A sentence that all plans share is added once. The others begin with the name of their queue.
     private func addPlans(ofConversions conversions: [TopologyExcerpt.Conversion], to effects: inout SideEffects)
         throws(EndpointError)
     {
@@ -94,7 +95,8 @@ struct SideEffectReader {
                 effects.planWarnings += RestoreNotes.warnings(about: file, order, on: endpoint.address)
                 continue
             }
-            // A form asks while a name is being typed, and the plan reads the whole vhost.
+            // Fail early if the queue does not exist. A form asks while a name is being typed, and the plan reads the
+            // whole vhost.
             if case .queue(let name) = order.target {
                 _ = try await endpoint.listedQueue(QueueID(vhost: order.from.vhost, name: name), withStatistics: false)
             }

@@ -4,7 +4,7 @@ import WarrenManagementModel
 import WarrenTopology
 
 extension SideEffects {
-    /// The side effects in whole sentences, the worst first: a low screen cuts the last ones.
+    /// The side effects in whole sentences. The worst come first, because a short screen cuts off the last ones.
     package var sentences: [String] {
         let dropped = overflows.filter { !$0.value.isDeadLettered }
         let about = overflows.values.allSatisfy(\.isExact) ? "" : "about "

@@ -4,7 +4,7 @@ import WarrenTopology
 
 /// Everything that a change does besides the change itself. Dialogs, forms and commands all show this value.
 ///
-/// ``SideEffectFinder`` decides them. `SideEffectPropertyTests` compares them with what real brokers do.
+/// ``SideEffectFinder`` works them out. `SideEffectPropertyTests` compares them with what real brokers do.
 package struct SideEffects: Hashable, Sendable {
     /// Messages that a queue pushes out at its length limit.
     package struct Overflow: Hashable, Sendable {
@@ -78,12 +78,11 @@ package struct SideEffects: Hashable, Sendable {
         let count: Int?
     }
 
-    /// Whether the user need not be asked about them.
+    /// Whether they are harmless enough that the user need not confirm them.
     package var isHarmless: Bool {
-        self
-            == SideEffects(
-                mayResend: mayResend, planDetails: planDetails, expectedFindings: expectedFindings,
-                notChecked: notChecked)
+        let harmless = SideEffects(
+            mayResend: mayResend, planDetails: planDetails, expectedFindings: expectedFindings, notChecked: notChecked)
+        return self == harmless
     }
 
     /// Whether they go beyond the removal of bindings and exchanges, so that a dialog should make them stand out.
@@ -123,7 +122,7 @@ package struct SideEffects: Hashable, Sendable {
         return try await reader.effects(of: changes)
     }
 
-    /// Whether the changes have no side effects on any broker, so that nothing must be read.
+    /// Whether the changes have no side effects on any broker, so that nothing needs to be read.
     package static func areRuledOut(for changes: [Change]) -> Bool {
         guard let finder = try? SideEffectFinder(changes, in: TopologyExcerpt()) else { return false }
         return finder.effects == .empty && finder.edits.vhosts.isEmpty && finder.moves.isEmpty
@@ -131,7 +130,7 @@ package struct SideEffects: Hashable, Sendable {
 }
 
 extension [Int] {
-    /// The sum of counts that a broker reports, which may be any numbers.
+    /// The sum of counts that a broker reports. Negative ones count as 0, and an overflow gives `Int.max`.
     package var saturatedSum: Int {
         reduce(0) { sum, count in
             let (next, isTooLarge) = sum.addingReportingOverflow(Swift.max(0, count))

@@ -11,15 +11,15 @@ struct TopologyEdits {
 
     /// New queues, and those that replace a converted one.
     var newQueues: [QueueID: QueueInfo] = [:]
-    /// These count only if no exchange has their name yet.
+    /// New exchanges. Each counts only if no exchange has its name yet.
     var newExchanges: [ObjectID: ExchangeInfo] = [:]
     var newBindings: [BindingInfo] = []
     var deletedQueues: Set<QueueID> = []
     var deletedExchanges: Set<ObjectID> = []
     var removedBindings: Set<BindingInfo> = []
-    /// Nil for a policy that is cleared.
+    /// The policies that are set. A cleared policy has the value nil.
     var policies: [PolicyKey: PolicyInfo?] = [:]
-    /// Those of shovels and federation. One that is cleared has the value null.
+    /// The parameters of shovels and federation. A cleared parameter has the value null.
     var parameters: [ParameterInfo] = []
 
     /// The vhosts in which messages may take other paths. A new exchange by itself changes none.

@@ -5,8 +5,8 @@ import WarrenTopology
 
 /// The parts of a broker's topology that were read to find the ``SideEffects`` of a change.
 ///
-/// A question about a part that was not read throws that part. So the reader requests only what the change can reach,
-/// and deleting one of 10,000 queues does not list them all.
+/// Asking about a part that has not been read throws that part. The reader thus requests only what the change can
+/// reach, and deleting one of 10,000 queues does not list them all.
 struct TopologyExcerpt: Sendable {
     /// What is missing for an answer. Lists are named by their vhost.
     enum Part: Error, Hashable {
@@ -30,9 +30,10 @@ struct TopologyExcerpt: Sendable {
         let plan: Result<ConversionPlan, EndpointError>
     }
 
-    /// Queues or lists of bindings that are requested one by one. For more, the list of the whole vhost is cheaper.
+    /// How many queues, or lists of bindings, are requested one by one. Beyond that, listing the whole vhost is
+    /// cheaper.
     private static let maxSingleReads = 6
-    /// RabbitMQ names the owner of an exclusive queue in no list, so each one costs a request.
+    /// How many owners of exclusive queues are requested. RabbitMQ's lists do not name them, so each costs a request.
     private static let maxOwnerReads = 40
 
     /// Nil where the broker does not name the owner.
@@ -101,7 +102,7 @@ struct TopologyExcerpt: Sendable {
         if exchangesByVhost[vhost] == nil { throw .exchanges(vhost) }
     }
 
-    /// Without objects it has only the policies.
+    /// The definitions of a vhost. Unless `withObjects` is true, they contain only the policies.
     func definitions(of vhost: String, withObjects: Bool) throws(Part) -> VhostDefinitions {
         let policies = try policies(in: vhost)
         guard withObjects else {
@@ -207,7 +208,7 @@ struct TopologyExcerpt: Sendable {
         }
     }
 
-    /// Requests some lists side by side, which saves their round trips on a slow link.
+    /// Requests some lists concurrently, which saves round trips on a slow link.
     mutating func readAhead(_ parts: [Part], at endpoint: any Inspecting) async {
         let start = self
         let copies = await withTaskGroup(of: TopologyExcerpt.self) { group in
@@ -234,7 +235,7 @@ struct TopologyExcerpt: Sendable {
         }
     }
 
-    /// Returns the name of the part; nil if no prediction is possible without it.
+    /// Treats a part as empty, and returns its name. Returns nil if no prediction is possible without the part.
     private mutating func assumeEmpty(_ part: Part) -> String? {
         switch part {
         case .settings(let id), .figures(let id), .owner(let id):
@@ -289,7 +290,6 @@ struct TopologyExcerpt: Sendable {
                 listed[id] = .some(nil)
             }
         case .figures(let id) where id.hasPath && measured.count < Self.maxSingleReads:
-
             measured[id] = .some(try await endpoint.existingQueue(id))
             let request = QueuePageRequest(nameFilter: id.name, vhost: id.vhost, withStatistics: false)
             updateCounts(from: try await endpoint.queues(request).items)
@@ -316,7 +316,6 @@ struct TopologyExcerpt: Sendable {
             let queues = try await addingPolicies(
                 to: try await endpoint.everyQueue(vhost: vhost), in: vhost, at: endpoint)
             queuesByVhost[vhost] = Dictionary(queues.map { ($0.id, $0) }) { $1 }
-
         case .exchanges(let vhost):
             let exchanges = try await endpoint.everyExchange(vhost: vhost)
             exchangesByVhost[vhost] = Dictionary(exchanges.map { ($0.id, $0) }) { $1 }
@@ -331,7 +330,8 @@ struct TopologyExcerpt: Sendable {
         }
     }
 
-    /// RabbitMQ's statistics are up to 10 s old, and a queue may have filled since. A list without them has the present counts.
+    /// RabbitMQ's statistics are up to 10 s old, and a queue may have filled since. A list without statistics has the
+    /// current counts.
     private mutating func updateCounts(from present: [QueueInfo]) {
         for queue in present {
             guard var known = measured[queue.id] ?? nil, let ready = queue.messagesReady else { continue }
@@ -363,7 +363,6 @@ struct TopologyExcerpt: Sendable {
             return queue
         }
     }
-
 }
 
 extension Inspecting {
@@ -386,6 +385,6 @@ extension BindingScope {
 }
 
 extension ObjectID {
-    /// Without a path, only a list shows the object.
+    /// Whether a URL can address the object. If not, it can be found only in a list.
     fileprivate var hasPath: Bool { name.urlProblem == nil }
 }

@@ -1,18 +1,18 @@
 public import WarrenBasics
 
-/// The seven octets before a frame's payload (AMQP 0-9-1 §4.2.3), not validated: the type may not exist.
+/// The seven bytes before a frame's payload (AMQP 0-9-1 §4.2.3). They are not validated, so the type may be unknown.
 @frozen
 public struct FrameHeader: Hashable, Sendable {
-    /// Octets before the payload: type, channel, size.
+    /// The size of the header in bytes: type, channel and payload size.
     public static let byteCount = 7
-    /// Octets that a frame adds to its payload: this header and the end octet.
+    /// The number of bytes that a frame adds to its payload: this header and the frame-end octet.
     public static let overhead = 8
 
-    /// The type octet; see `FrameType`.
+    /// The raw value of a `FrameType`, if the frame is valid.
     public let type: UInt8
     /// The channel it belongs to; 0 is the connection itself.
     public let channel: UInt16
-    /// Octets of the payload.
+    /// The size of the payload in bytes.
     public let size: UInt32
 
     /// The header at the start of `bytes`; nil when it is not complete.
@@ -28,8 +28,8 @@ public struct FrameHeader: Hashable, Sendable {
     }
 }
 
-/// The octet that ends every frame (AMQP 0-9-1 §4.2.3).
+/// The frame-end octet, which ends every frame (AMQP 0-9-1 §4.2.3).
 public enum FrameEnd {
-    /// Its value.
+    /// The value that the specification requires.
     public static let octet: UInt8 = 0xCE
 }

@@ -1,11 +1,16 @@
 /// Finds frames in received bytes, without copying or allocating.
 public enum FrameParser {
-    /// The frame at the start of `bytes`; nil when it is not complete.
+    /// Parses the frame at the start of `bytes`.
     ///
-    /// `maxFrameSize` is the negotiated limit of a whole frame in octets; 0 means none. The checks come in RabbitMQ's
-    /// order: the size as soon as the header is there, the end octet, the type. Like RabbitMQ, this accepts a payload
-    /// of `maxFrameSize` octets, for clients that count only the payload.
-    /// - Throws: If the frame is too large, does not end with the end octet, or is of an unknown type.
+    /// The checks are made in RabbitMQ's order: the size as soon as the header has arrived, then the frame-end octet,
+    /// then the type.
+    ///
+    /// - Parameters:
+    ///   - bytes: The received bytes. The payload of the result points into them.
+    ///   - maxFrameSize: The negotiated limit of a whole frame in bytes, or 0 for no limit. Like RabbitMQ, this also
+    ///     accepts a payload of that size, because some clients count only the payload.
+    /// - Returns: The frame, or nil if more bytes are needed.
+    /// - Throws: If the frame is too large, lacks the frame-end octet, or has an unknown type.
     @inlinable @inline(__always)
     public static func next(
         _ bytes: UnsafeRawBufferPointer, maxFrameSize: UInt32
@@ -14,8 +19,8 @@ public enum FrameParser {
         if header.size > maxFrameSize, maxFrameSize != 0 { throw .tooLarge(header.size) }
         let end = FrameHeader.byteCount + Int(header.size)
         guard bytes.count > end else { return nil }
-        let endOctet = start.load(fromByteOffset: end, as: UInt8.self)
-        guard endOctet == FrameEnd.octet else { throw .badEnd(endOctet) }
+        let lastByte = start.load(fromByteOffset: end, as: UInt8.self)
+        guard lastByte == FrameEnd.octet else { throw .badEnd(lastByte) }
         guard let type = FrameType(rawValue: header.type) else { throw .unknownType(header.type) }
         return ParsedFrame(
             type: type, channel: header.channel,

@@ -1,11 +1,11 @@
 /// One whole frame, in borrowed bytes.
 @frozen
 public struct ParsedFrame {
-    /// What it carries.
+    /// How to interpret the payload.
     public let type: FrameType
     /// The channel it belongs to; 0 is the connection itself.
     public let channel: UInt16
-    /// Its payload.
+    /// The bytes between the frame header and the frame-end octet.
     public let payload: UnsafeRawBufferPointer
 
     @inlinable
@@ -15,7 +15,7 @@ public struct ParsedFrame {
         self.payload = payload
     }
 
-    /// Octets of the whole frame.
+    /// The size of the whole frame in bytes.
     @inlinable
     public var byteCount: Int { payload.count + FrameHeader.overhead }
 }

@@ -1,22 +1,22 @@
-/// The eight octets with which a client begins (AMQP 0-9-1 §4.2.2).
+/// The eight bytes with which a client begins (AMQP 0-9-1 §4.2.2).
 public enum ProtocolHeader {
     /// "AMQP", 0, 0-9-1.
     public static let bytes: [UInt8] = [0x41, 0x4D, 0x51, 0x50, 0, 0, 9, 1]
-    /// The header of AMQP 0-9. Perl's clients send it and then speak 0-9-1, and RabbitMQ takes it for that.
+    /// The header of AMQP 0-9. Perl's clients send it and then speak 0-9-1, which RabbitMQ accepts.
     private static let former: [UInt8] = [0x41, 0x4D, 0x51, 0x50, 1, 1, 0, 9]
 
     /// What the first bytes of a connection are.
     @frozen
     public enum Outcome: Sendable {
-        /// Too few to tell.
+        /// More bytes are needed to decide.
         case incomplete
-        /// AMQP 0-9-1; eight octets.
+        /// The complete header of AMQP 0-9-1.
         case amqp091
         /// Something else: another protocol, or another version.
         case other
     }
 
-    /// Compares the first bytes of a connection.
+    /// Identifies the protocol from the first bytes of a connection.
     public static func parse(_ received: UnsafeRawBufferPointer) -> Outcome {
         let known = received.prefix(bytes.count)
         guard bytes.starts(with: known) || former.starts(with: known) else { return .other }

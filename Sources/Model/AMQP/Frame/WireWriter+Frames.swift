@@ -23,9 +23,9 @@ extension WireWriter {
     /// Writes a heartbeat.
     public mutating func writeHeartbeat() { writeFrame(.heartbeat, channel: 0) { _ in } }
 
-    /// Writes a content: its header's payload, then its body in frames of at most `frameMax` octets (0: no limit).
+    /// Writes a content header frame, then the body in frames of at most `frameMax` bytes. 0 means no limit.
     ///
-    /// A limit below nine octets counts as nine: each frame must carry some payload.
+    /// A limit below nine bytes counts as nine, because each frame must carry some payload.
     public mutating func writeContent(
         header: UnsafeRawBufferPointer, body: UnsafeRawBufferPointer, channel: UInt16, frameMax: UInt32
     ) {

@@ -1,17 +1,17 @@
 /// `basic.return` (AMQP 0-9-1 §1.8).
 public struct BasicReturn: MethodPayload, Hashable, Sendable {
-    /// Class 60, method 50.
+    /// The class and method numbers from the specification.
     public static let id = MethodID(classID: 60, methodID: 50)
-    /// Reply code.
+    /// Why the message was returned, as the raw value of a `ReplyCode`.
     public var replyCode: UInt16
-    /// Reply text.
+    /// The reason as text, such as "NO_ROUTE".
     public var replyText: String
-    /// The exchange.
+    /// The exchange that the message is published to; empty for the default exchange.
     public var exchange: String
-    /// The routing key.
+    /// The routing key that the publisher gave the message.
     public var routingKey: String
 
-    /// A method with these arguments.
+    /// Creates the method for sending.
     public init(replyCode: UInt16 = 0, replyText: String = "", exchange: String = "", routingKey: String = "") {
         self.replyCode = replyCode
         self.replyText = replyText
@@ -19,7 +19,7 @@ public struct BasicReturn: MethodPayload, Hashable, Sendable {
         self.routingKey = routingKey
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     public init(decoding reader: inout WireReader) throws(WireError) {
         replyCode = try reader.readUInt16()
         replyText = try reader.readShortString()
@@ -27,7 +27,7 @@ public struct BasicReturn: MethodPayload, Hashable, Sendable {
         routingKey = try reader.readShortString()
     }
 
-    /// Writes the arguments behind the method id.
+    /// Writes the arguments that follow the method id.
     public func encodeArguments(into writer: inout WireWriter) {
         writer.write(replyCode)
         writer.writeShortString(replyText)
@@ -38,20 +38,20 @@ public struct BasicReturn: MethodPayload, Hashable, Sendable {
 
 /// `basic.deliver` (AMQP 0-9-1 §1.8).
 public struct BasicDeliver: MethodPayload, Hashable, Sendable {
-    /// Class 60, method 60.
+    /// The class and method numbers from the specification.
     public static let id = MethodID(classID: 60, methodID: 60)
     /// The consumer's name on its channel.
     public var consumerTag: String
-    /// Number of the delivery on its channel.
+    /// The sequence number of the delivery on its channel.
     public var deliveryTag: UInt64
     /// Whether it was delivered before.
     public var redelivered: Bool
-    /// The exchange.
+    /// The exchange that the message is published to; empty for the default exchange.
     public var exchange: String
-    /// The routing key.
+    /// The routing key that the publisher gave the message.
     public var routingKey: String
 
-    /// A method with these arguments.
+    /// Creates the method for sending.
     public init(
         consumerTag: String = "", deliveryTag: UInt64, redelivered: Bool = false, exchange: String = "",
         routingKey: String = ""
@@ -63,7 +63,7 @@ public struct BasicDeliver: MethodPayload, Hashable, Sendable {
         self.routingKey = routingKey
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     public init(decoding reader: inout WireReader) throws(WireError) {
         consumerTag = try reader.readShortString()
         deliveryTag = try reader.readUInt64()
@@ -73,7 +73,7 @@ public struct BasicDeliver: MethodPayload, Hashable, Sendable {
         routingKey = try reader.readShortString()
     }
 
-    /// Writes the arguments behind the method id.
+    /// Writes the arguments that follow the method id.
     public func encodeArguments(into writer: inout WireWriter) {
         writer.writeShortString(consumerTag)
         writer.write(deliveryTag)
@@ -85,20 +85,20 @@ public struct BasicDeliver: MethodPayload, Hashable, Sendable {
 
 /// `basic.get` (AMQP 0-9-1 §1.8).
 public struct BasicGet: MethodPayload, Hashable, Sendable {
-    /// Class 60, method 70.
+    /// The class and method numbers from the specification.
     public static let id = MethodID(classID: 60, methodID: 70)
-    /// The queue.
+    /// The queue to take a message from.
     public var queue: String
-    /// Automatic acknowledgement.
+    /// Whether a message counts as acknowledged as soon as it is sent.
     public var noAck: Bool
 
-    /// A method with these arguments.
+    /// Creates the method for sending.
     public init(queue: String = "", noAck: Bool = false) {
         self.queue = queue
         self.noAck = noAck
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     public init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readUInt16()
         queue = try reader.readShortString()
@@ -106,7 +106,7 @@ public struct BasicGet: MethodPayload, Hashable, Sendable {
         noAck = bits & 1 != 0
     }
 
-    /// Writes the arguments behind the method id.
+    /// Writes the arguments that follow the method id.
     public func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt16(0))
         writer.writeShortString(queue)
@@ -116,20 +116,20 @@ public struct BasicGet: MethodPayload, Hashable, Sendable {
 
 /// `basic.get-ok` (AMQP 0-9-1 §1.8).
 public struct BasicGetOK: MethodPayload, Hashable, Sendable {
-    /// Class 60, method 71.
+    /// The class and method numbers from the specification.
     public static let id = MethodID(classID: 60, methodID: 71)
-    /// Number of the delivery on its channel.
+    /// The sequence number of the delivery on its channel.
     public var deliveryTag: UInt64
     /// Whether it was delivered before.
     public var redelivered: Bool
-    /// The exchange.
+    /// The exchange that the message is published to; empty for the default exchange.
     public var exchange: String
-    /// The routing key.
+    /// The routing key that the publisher gave the message.
     public var routingKey: String
     /// Messages left in the queue.
     public var messageCount: UInt32
 
-    /// A method with these arguments.
+    /// Creates the method for sending.
     public init(
         deliveryTag: UInt64, redelivered: Bool = false, exchange: String = "", routingKey: String = "",
         messageCount: UInt32 = 0
@@ -141,7 +141,7 @@ public struct BasicGetOK: MethodPayload, Hashable, Sendable {
         self.messageCount = messageCount
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     public init(decoding reader: inout WireReader) throws(WireError) {
         deliveryTag = try reader.readUInt64()
         let bits = try reader.readUInt8()
@@ -151,7 +151,7 @@ public struct BasicGetOK: MethodPayload, Hashable, Sendable {
         messageCount = try reader.readUInt32()
     }
 
-    /// Writes the arguments behind the method id.
+    /// Writes the arguments that follow the method id.
     public func encodeArguments(into writer: inout WireWriter) {
         writer.write(deliveryTag)
         writer.write(UInt8(redelivered ? 1 : 0))
@@ -163,18 +163,18 @@ public struct BasicGetOK: MethodPayload, Hashable, Sendable {
 
 /// `basic.get-empty` (AMQP 0-9-1 §1.8).
 public struct BasicGetEmpty: MethodPayload, Hashable, Sendable {
-    /// Class 60, method 72.
+    /// The class and method numbers from the specification.
     public static let id = MethodID(classID: 60, methodID: 72)
 
-    /// A method with these arguments.
+    /// The method has only a reserved argument.
     public init() {}
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     public init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readShortBytes()
     }
 
-    /// Writes the arguments behind the method id.
+    /// Writes the arguments that follow the method id.
     public func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt8(0))
     }
@@ -182,27 +182,27 @@ public struct BasicGetEmpty: MethodPayload, Hashable, Sendable {
 
 /// `basic.ack` (AMQP 0-9-1 §1.8).
 public struct BasicAck: MethodPayload, Hashable, Sendable {
-    /// Class 60, method 80.
+    /// The class and method numbers from the specification.
     public static let id = MethodID(classID: 60, methodID: 80)
-    /// Number of the delivery on its channel.
+    /// The sequence number of the delivery on its channel.
     public var deliveryTag: UInt64
-    /// All up to this tag.
+    /// Whether this also covers all earlier deliveries on the channel.
     public var multiple: Bool
 
-    /// A method with these arguments.
+    /// Creates the method for sending.
     public init(deliveryTag: UInt64, multiple: Bool = false) {
         self.deliveryTag = deliveryTag
         self.multiple = multiple
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     public init(decoding reader: inout WireReader) throws(WireError) {
         deliveryTag = try reader.readUInt64()
         let bits = try reader.readUInt8()
         multiple = bits & 1 != 0
     }
 
-    /// Writes the arguments behind the method id.
+    /// Writes the arguments that follow the method id.
     public func encodeArguments(into writer: inout WireWriter) {
         writer.write(deliveryTag)
         writer.write(UInt8(multiple ? 1 : 0))
@@ -211,27 +211,27 @@ public struct BasicAck: MethodPayload, Hashable, Sendable {
 
 /// `basic.reject` (AMQP 0-9-1 §1.8).
 public struct BasicReject: MethodPayload, Hashable, Sendable {
-    /// Class 60, method 90.
+    /// The class and method numbers from the specification.
     public static let id = MethodID(classID: 60, methodID: 90)
-    /// Number of the delivery on its channel.
+    /// The sequence number of the delivery on its channel.
     public var deliveryTag: UInt64
     /// Requeue the message instead of dropping or dead-lettering it.
     public var requeue: Bool
 
-    /// A method with these arguments.
+    /// Creates the method for sending.
     public init(deliveryTag: UInt64, requeue: Bool = true) {
         self.deliveryTag = deliveryTag
         self.requeue = requeue
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     public init(decoding reader: inout WireReader) throws(WireError) {
         deliveryTag = try reader.readUInt64()
         let bits = try reader.readUInt8()
         requeue = bits & 1 != 0
     }
 
-    /// Writes the arguments behind the method id.
+    /// Writes the arguments that follow the method id.
     public func encodeArguments(into writer: inout WireWriter) {
         writer.write(deliveryTag)
         writer.write(UInt8(requeue ? 1 : 0))
@@ -240,23 +240,23 @@ public struct BasicReject: MethodPayload, Hashable, Sendable {
 
 /// `basic.recover-async` (AMQP 0-9-1 §1.8).
 public struct BasicRecoverAsync: MethodPayload, Hashable, Sendable {
-    /// Class 60, method 100.
+    /// The class and method numbers from the specification.
     public static let id = MethodID(classID: 60, methodID: 100)
     /// Requeue the messages instead of redelivering them to the same consumer.
     public var requeue: Bool
 
-    /// A method with these arguments.
+    /// Creates the method for sending.
     public init(requeue: Bool = false) {
         self.requeue = requeue
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     public init(decoding reader: inout WireReader) throws(WireError) {
         let bits = try reader.readUInt8()
         requeue = bits & 1 != 0
     }
 
-    /// Writes the arguments behind the method id.
+    /// Writes the arguments that follow the method id.
     public func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt8(requeue ? 1 : 0))
     }
@@ -264,23 +264,23 @@ public struct BasicRecoverAsync: MethodPayload, Hashable, Sendable {
 
 /// `basic.recover` (AMQP 0-9-1 §1.8).
 public struct BasicRecover: MethodPayload, Hashable, Sendable {
-    /// Class 60, method 110.
+    /// The class and method numbers from the specification.
     public static let id = MethodID(classID: 60, methodID: 110)
     /// Requeue the messages instead of redelivering them to the same consumer.
     public var requeue: Bool
 
-    /// A method with these arguments.
+    /// Creates the method for sending.
     public init(requeue: Bool = false) {
         self.requeue = requeue
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     public init(decoding reader: inout WireReader) throws(WireError) {
         let bits = try reader.readUInt8()
         requeue = bits & 1 != 0
     }
 
-    /// Writes the arguments behind the method id.
+    /// Writes the arguments that follow the method id.
     public func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt8(requeue ? 1 : 0))
     }
@@ -288,7 +288,7 @@ public struct BasicRecover: MethodPayload, Hashable, Sendable {
 
 /// `basic.recover-ok` (AMQP 0-9-1 §1.8).
 public struct BasicRecoverOK: EmptyMethod, Hashable, Sendable {
-    /// Class 60, method 111.
+    /// The class and method numbers from the specification.
     public static let id = MethodID(classID: 60, methodID: 111)
 
     /// The method has no arguments.
@@ -297,23 +297,23 @@ public struct BasicRecoverOK: EmptyMethod, Hashable, Sendable {
 
 /// `basic.nack` (AMQP 0-9-1 §1.8).
 public struct BasicNack: MethodPayload, Hashable, Sendable {
-    /// Class 60, method 120.
+    /// The class and method numbers from the specification.
     public static let id = MethodID(classID: 60, methodID: 120)
-    /// Number of the delivery on its channel.
+    /// The sequence number of the delivery on its channel.
     public var deliveryTag: UInt64
-    /// All up to this tag.
+    /// Whether this also covers all earlier deliveries on the channel.
     public var multiple: Bool
     /// Requeue the messages instead of dropping or dead-lettering them.
     public var requeue: Bool
 
-    /// A method with these arguments.
+    /// Creates the method for sending.
     public init(deliveryTag: UInt64, multiple: Bool = false, requeue: Bool = true) {
         self.deliveryTag = deliveryTag
         self.multiple = multiple
         self.requeue = requeue
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     public init(decoding reader: inout WireReader) throws(WireError) {
         deliveryTag = try reader.readUInt64()
         let bits = try reader.readUInt8()
@@ -321,7 +321,7 @@ public struct BasicNack: MethodPayload, Hashable, Sendable {
         requeue = bits & 2 != 0
     }
 
-    /// Writes the arguments behind the method id.
+    /// Writes the arguments that follow the method id.
     public func encodeArguments(into writer: inout WireWriter) {
         writer.write(deliveryTag)
         writer.write(UInt8((multiple ? 1 : 0) | (requeue ? 2 : 0)))
@@ -330,18 +330,18 @@ public struct BasicNack: MethodPayload, Hashable, Sendable {
 
 /// `basic.publish` (AMQP 0-9-1 §1.8).
 public struct BasicPublish: MethodPayload, Hashable, Sendable {
-    /// Class 60, method 40.
+    /// The class and method numbers from the specification.
     public static let id = MethodID(classID: 60, methodID: 40)
-    /// The exchange.
+    /// The exchange that the message is published to; empty for the default exchange.
     public var exchange: String
-    /// The routing key.
+    /// The routing key that the publisher gave the message.
     public var routingKey: String
     /// Return the message if no queue takes it.
     public var mandatory: Bool
     /// Return the message if no consumer takes it at once.
     public var immediate: Bool
 
-    /// A method with these arguments.
+    /// Creates the method for sending.
     public init(exchange: String = "", routingKey: String = "", mandatory: Bool = false, immediate: Bool = false) {
         self.exchange = exchange
         self.routingKey = routingKey
@@ -349,7 +349,7 @@ public struct BasicPublish: MethodPayload, Hashable, Sendable {
         self.immediate = immediate
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     public init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readUInt16()
         exchange = try reader.readShortString()
@@ -359,7 +359,7 @@ public struct BasicPublish: MethodPayload, Hashable, Sendable {
         immediate = bits & 2 != 0
     }
 
-    /// Writes the arguments behind the method id.
+    /// Writes the arguments that follow the method id.
     public func encodeArguments(into writer: inout WireWriter) {
         writer.write(UInt16(0))
         writer.writeShortString(exchange)

@@ -1,7 +1,7 @@
 /// `basic.qos` (AMQP 0-9-1 §1.8).
 package struct BasicQos: MethodPayload, Hashable, Sendable {
     package static let id = MethodID(classID: 60, methodID: 10)
-    /// Prefetch window in octets; 0 means no limit.
+    /// Prefetch window in bytes; 0 means no limit.
     package var prefetchSize: UInt32
     /// Prefetch window in messages; 0 means no limit.
     package var prefetchCount: UInt16
@@ -14,7 +14,7 @@ package struct BasicQos: MethodPayload, Hashable, Sendable {
         self.global = global
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
         prefetchSize = try reader.readUInt32()
         prefetchCount = try reader.readUInt16()
@@ -44,11 +44,11 @@ package struct BasicConsume: MethodPayload, Hashable, Sendable {
     package var consumerTag: String
     /// Do not deliver messages that this connection published.
     package var noLocal: Bool
-    /// Automatic acknowledgement.
+    /// Whether a message counts as acknowledged as soon as it is sent.
     package var noAck: Bool
     /// No other consumer may read the queue.
     package var exclusive: Bool
-    /// No reply is wanted.
+    /// Whether the peer should send no reply.
     package var noWait: Bool
     package var arguments: FieldTable
 
@@ -65,7 +65,7 @@ package struct BasicConsume: MethodPayload, Hashable, Sendable {
         self.arguments = arguments
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readUInt16()
         queue = try reader.readShortString()
@@ -97,7 +97,7 @@ package struct BasicConsumeOK: MethodPayload, Hashable, Sendable {
         self.consumerTag = consumerTag
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
         consumerTag = try reader.readShortString()
     }
@@ -112,7 +112,7 @@ package struct BasicCancel: MethodPayload, Hashable, Sendable {
     package static let id = MethodID(classID: 60, methodID: 30)
     /// The consumer's name on its channel.
     package var consumerTag: String
-    /// No reply is wanted.
+    /// Whether the peer should send no reply.
     package var noWait: Bool
 
     package init(consumerTag: String = "", noWait: Bool = false) {
@@ -120,7 +120,7 @@ package struct BasicCancel: MethodPayload, Hashable, Sendable {
         self.noWait = noWait
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
         consumerTag = try reader.readShortString()
         let bits = try reader.readUInt8()
@@ -143,7 +143,7 @@ package struct BasicCancelOK: MethodPayload, Hashable, Sendable {
         self.consumerTag = consumerTag
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
         consumerTag = try reader.readShortString()
     }

@@ -4,7 +4,7 @@ package struct ChannelOpen: MethodPayload, Hashable, Sendable {
 
     package init() {}
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readShortBytes()
     }
@@ -20,7 +20,7 @@ package struct ChannelOpenOK: MethodPayload, Hashable, Sendable {
 
     package init() {}
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readLongBytes()
     }
@@ -40,7 +40,7 @@ package struct ChannelFlow: MethodPayload, Hashable, Sendable {
         self.active = active
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
         let bits = try reader.readUInt8()
         active = bits & 1 != 0
@@ -61,7 +61,7 @@ package struct ChannelFlowOK: MethodPayload, Hashable, Sendable {
         self.active = active
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
         let bits = try reader.readUInt8()
         active = bits & 1 != 0
@@ -75,9 +75,7 @@ package struct ChannelFlowOK: MethodPayload, Hashable, Sendable {
 /// `channel.close` (AMQP 0-9-1 §1.5).
 package struct ChannelClose: MethodPayload, Hashable, Sendable {
     package static let id = MethodID(classID: 20, methodID: 40)
-    /// Reply code.
     package var replyCode: UInt16
-    /// Reply text.
     package var replyText: String
     /// Class of the method that failed, or 0.
     package var classID: UInt16
@@ -91,7 +89,7 @@ package struct ChannelClose: MethodPayload, Hashable, Sendable {
         self.methodID = methodID
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
         replyCode = try reader.readUInt16()
         replyText = try reader.readShortString()

@@ -1,14 +1,14 @@
 /// `confirm.select` (RabbitMQ, "Publisher Confirms").
 package struct ConfirmSelect: MethodPayload, Hashable, Sendable {
     package static let id = MethodID(classID: 85, methodID: 10)
-    /// No reply is wanted.
+    /// Whether the peer should send no reply.
     package var noWait: Bool
 
     package init(noWait: Bool = false) {
         self.noWait = noWait
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
         let bits = try reader.readUInt8()
         noWait = bits & 1 != 0

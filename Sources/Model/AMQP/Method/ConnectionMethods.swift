@@ -23,7 +23,7 @@ package struct ConnectionStart: MethodPayload, Hashable, Sendable {
         self.locales = locales
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
         versionMajor = try reader.readUInt8()
         versionMinor = try reader.readUInt8()
@@ -63,7 +63,7 @@ package struct ConnectionStartOK: MethodPayload, Hashable, Sendable {
         self.locale = locale
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
         clientProperties = try reader.readTable()
         mechanism = try reader.readShortString()
@@ -89,7 +89,7 @@ package struct ConnectionSecure: MethodPayload, Hashable, Sendable {
         self.challenge = challenge
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
         challenge = try reader.readLongByteArray()
     }
@@ -109,7 +109,7 @@ package struct ConnectionSecureOK: MethodPayload, Hashable, Sendable {
         self.response = response
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
         response = try reader.readLongByteArray()
     }
@@ -122,9 +122,9 @@ package struct ConnectionSecureOK: MethodPayload, Hashable, Sendable {
 /// `connection.tune` (AMQP 0-9-1 §1.4).
 package struct ConnectionTune: MethodPayload, Hashable, Sendable {
     package static let id = MethodID(classID: 10, methodID: 30)
-    /// Most channels; 0 means no limit.
+    /// The maximum number of channels; 0 means no limit.
     package var channelMax: UInt16
-    /// Largest frame in octets; 0 means no limit.
+    /// The maximum frame size in bytes; 0 means no limit.
     package var frameMax: UInt32
     /// Seconds between heartbeats; 0 means none.
     package var heartbeat: UInt16
@@ -135,7 +135,7 @@ package struct ConnectionTune: MethodPayload, Hashable, Sendable {
         self.heartbeat = heartbeat
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
         channelMax = try reader.readUInt16()
         frameMax = try reader.readUInt32()
@@ -152,9 +152,9 @@ package struct ConnectionTune: MethodPayload, Hashable, Sendable {
 /// `connection.tune-ok` (AMQP 0-9-1 §1.4).
 package struct ConnectionTuneOK: MethodPayload, Hashable, Sendable {
     package static let id = MethodID(classID: 10, methodID: 31)
-    /// Most channels; 0 means no limit.
+    /// The maximum number of channels; 0 means no limit.
     package var channelMax: UInt16
-    /// Largest frame in octets; 0 means no limit.
+    /// The maximum frame size in bytes; 0 means no limit.
     package var frameMax: UInt32
     /// Seconds between heartbeats; 0 means none.
     package var heartbeat: UInt16
@@ -165,7 +165,7 @@ package struct ConnectionTuneOK: MethodPayload, Hashable, Sendable {
         self.heartbeat = heartbeat
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
         channelMax = try reader.readUInt16()
         frameMax = try reader.readUInt32()
@@ -182,14 +182,13 @@ package struct ConnectionTuneOK: MethodPayload, Hashable, Sendable {
 /// `connection.open` (AMQP 0-9-1 §1.4).
 package struct ConnectionOpen: MethodPayload, Hashable, Sendable {
     package static let id = MethodID(classID: 10, methodID: 40)
-    /// The virtual host.
     package var virtualHost: String
 
     package init(virtualHost: String = "") {
         self.virtualHost = virtualHost
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
         virtualHost = try reader.readShortString()
         _ = try reader.readShortBytes()
@@ -209,7 +208,7 @@ package struct ConnectionOpenOK: MethodPayload, Hashable, Sendable {
 
     package init() {}
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readShortBytes()
     }
@@ -222,9 +221,7 @@ package struct ConnectionOpenOK: MethodPayload, Hashable, Sendable {
 /// `connection.close` (AMQP 0-9-1 §1.4).
 package struct ConnectionClose: MethodPayload, Hashable, Sendable {
     package static let id = MethodID(classID: 10, methodID: 50)
-    /// Reply code.
     package var replyCode: UInt16
-    /// Reply text.
     package var replyText: String
     /// Class of the method that failed, or 0.
     package var classID: UInt16
@@ -238,7 +235,7 @@ package struct ConnectionClose: MethodPayload, Hashable, Sendable {
         self.methodID = methodID
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
         replyCode = try reader.readUInt16()
         replyText = try reader.readShortString()
@@ -264,14 +261,14 @@ package struct ConnectionCloseOK: EmptyMethod, Hashable, Sendable {
 /// `connection.blocked` (AMQP 0-9-1 §1.4).
 package struct ConnectionBlocked: MethodPayload, Hashable, Sendable {
     package static let id = MethodID(classID: 10, methodID: 60)
-    /// Why.
+    /// The resource alarm that blocks publishers, as text.
     package var reason: String
 
     package init(reason: String = "") {
         self.reason = reason
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
         reason = try reader.readShortString()
     }
@@ -291,9 +288,8 @@ package struct ConnectionUnblocked: EmptyMethod, Hashable, Sendable {
 /// `connection.update-secret` (AMQP 0-9-1 §1.4).
 package struct ConnectionUpdateSecret: MethodPayload, Hashable, Sendable {
     package static let id = MethodID(classID: 10, methodID: 70)
-    /// The new secret.
     package var newSecret: [UInt8]
-    /// Why.
+    /// Why the secret is replaced.
     package var reason: String
 
     package init(newSecret: [UInt8] = [], reason: String = "") {
@@ -301,7 +297,7 @@ package struct ConnectionUpdateSecret: MethodPayload, Hashable, Sendable {
         self.reason = reason
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
         newSecret = try reader.readLongByteArray()
         reason = try reader.readShortString()

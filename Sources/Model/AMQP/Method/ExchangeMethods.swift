@@ -2,7 +2,6 @@
 package struct ExchangeDeclare: MethodPayload, Hashable, Sendable {
     package static let id = MethodID(classID: 40, methodID: 10)
     package var exchange: String
-    /// The exchange type.
     package var type: String
     /// Only check that it exists.
     package var passive: Bool
@@ -12,7 +11,7 @@ package struct ExchangeDeclare: MethodPayload, Hashable, Sendable {
     package var autoDelete: Bool
     /// Takes messages from other exchanges only.
     package var `internal`: Bool
-    /// No reply is wanted.
+    /// Whether the peer should send no reply.
     package var noWait: Bool
     package var arguments: FieldTable
 
@@ -30,7 +29,7 @@ package struct ExchangeDeclare: MethodPayload, Hashable, Sendable {
         self.arguments = arguments
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readUInt16()
         exchange = try reader.readShortString()
@@ -69,7 +68,7 @@ package struct ExchangeDelete: MethodPayload, Hashable, Sendable {
     package var exchange: String
     /// Only if it has no bindings.
     package var ifUnused: Bool
-    /// No reply is wanted.
+    /// Whether the peer should send no reply.
     package var noWait: Bool
 
     package init(exchange: String = "", ifUnused: Bool = false, noWait: Bool = false) {
@@ -78,7 +77,7 @@ package struct ExchangeDelete: MethodPayload, Hashable, Sendable {
         self.noWait = noWait
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readUInt16()
         exchange = try reader.readShortString()
@@ -104,13 +103,12 @@ package struct ExchangeDeleteOK: EmptyMethod, Hashable, Sendable {
 /// `exchange.bind` (AMQP 0-9-1 §1.6).
 package struct ExchangeBind: MethodPayload, Hashable, Sendable {
     package static let id = MethodID(classID: 40, methodID: 30)
-    /// The exchange that receives.
+    /// The exchange that messages are routed to.
     package var destination: String
-    /// The exchange that sends.
+    /// The exchange that messages are routed from.
     package var source: String
-    /// The routing key.
     package var routingKey: String
-    /// No reply is wanted.
+    /// Whether the peer should send no reply.
     package var noWait: Bool
     package var arguments: FieldTable
 
@@ -125,7 +123,7 @@ package struct ExchangeBind: MethodPayload, Hashable, Sendable {
         self.arguments = arguments
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readUInt16()
         destination = try reader.readShortString()
@@ -156,13 +154,12 @@ package struct ExchangeBindOK: EmptyMethod, Hashable, Sendable {
 /// `exchange.unbind` (AMQP 0-9-1 §1.6).
 package struct ExchangeUnbind: MethodPayload, Hashable, Sendable {
     package static let id = MethodID(classID: 40, methodID: 40)
-    /// The exchange that receives.
+    /// The exchange that messages are routed to.
     package var destination: String
-    /// The exchange that sends.
+    /// The exchange that messages are routed from.
     package var source: String
-    /// The routing key.
     package var routingKey: String
-    /// No reply is wanted.
+    /// Whether the peer should send no reply.
     package var noWait: Bool
     package var arguments: FieldTable
 
@@ -177,7 +174,7 @@ package struct ExchangeUnbind: MethodPayload, Hashable, Sendable {
         self.arguments = arguments
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readUInt16()
         destination = try reader.readShortString()

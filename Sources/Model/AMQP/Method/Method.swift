@@ -1,132 +1,68 @@
 /// Any method of AMQP 0-9-1 with RabbitMQ's extensions.
 package enum Method: Hashable, Sendable {
-    /// `connection.start`.
     case connectionStart(ConnectionStart)
-    /// `connection.start-ok`.
     case connectionStartOK(ConnectionStartOK)
-    /// `connection.secure`.
     case connectionSecure(ConnectionSecure)
-    /// `connection.secure-ok`.
     case connectionSecureOK(ConnectionSecureOK)
-    /// `connection.tune`.
     case connectionTune(ConnectionTune)
-    /// `connection.tune-ok`.
     case connectionTuneOK(ConnectionTuneOK)
-    /// `connection.open`.
     case connectionOpen(ConnectionOpen)
-    /// `connection.open-ok`.
     case connectionOpenOK(ConnectionOpenOK)
-    /// `connection.close`.
     case connectionClose(ConnectionClose)
-    /// `connection.close-ok`.
     case connectionCloseOK(ConnectionCloseOK)
-    /// `connection.blocked`.
     case connectionBlocked(ConnectionBlocked)
-    /// `connection.unblocked`.
     case connectionUnblocked(ConnectionUnblocked)
-    /// `connection.update-secret`.
     case connectionUpdateSecret(ConnectionUpdateSecret)
-    /// `connection.update-secret-ok`.
     case connectionUpdateSecretOK(ConnectionUpdateSecretOK)
-    /// `channel.open`.
     case channelOpen(ChannelOpen)
-    /// `channel.open-ok`.
     case channelOpenOK(ChannelOpenOK)
-    /// `channel.flow`.
     case channelFlow(ChannelFlow)
-    /// `channel.flow-ok`.
     case channelFlowOK(ChannelFlowOK)
-    /// `channel.close`.
     case channelClose(ChannelClose)
-    /// `channel.close-ok`.
     case channelCloseOK(ChannelCloseOK)
-    /// `exchange.declare`.
     case exchangeDeclare(ExchangeDeclare)
-    /// `exchange.declare-ok`.
     case exchangeDeclareOK(ExchangeDeclareOK)
-    /// `exchange.delete`.
     case exchangeDelete(ExchangeDelete)
-    /// `exchange.delete-ok`.
     case exchangeDeleteOK(ExchangeDeleteOK)
-    /// `exchange.bind`.
     case exchangeBind(ExchangeBind)
-    /// `exchange.bind-ok`.
     case exchangeBindOK(ExchangeBindOK)
-    /// `exchange.unbind`.
     case exchangeUnbind(ExchangeUnbind)
-    /// `exchange.unbind-ok`.
     case exchangeUnbindOK(ExchangeUnbindOK)
-    /// `queue.declare`.
     case queueDeclare(QueueDeclare)
-    /// `queue.declare-ok`.
     case queueDeclareOK(QueueDeclareOK)
-    /// `queue.bind`.
     case queueBind(QueueBind)
-    /// `queue.bind-ok`.
     case queueBindOK(QueueBindOK)
-    /// `queue.purge`.
     case queuePurge(QueuePurge)
-    /// `queue.purge-ok`.
     case queuePurgeOK(QueuePurgeOK)
-    /// `queue.delete`.
     case queueDelete(QueueDelete)
-    /// `queue.delete-ok`.
     case queueDeleteOK(QueueDeleteOK)
-    /// `queue.unbind`.
     case queueUnbind(QueueUnbind)
-    /// `queue.unbind-ok`.
     case queueUnbindOK(QueueUnbindOK)
-    /// `basic.qos`.
     case basicQos(BasicQos)
-    /// `basic.qos-ok`.
     case basicQosOK(BasicQosOK)
-    /// `basic.consume`.
     case basicConsume(BasicConsume)
-    /// `basic.consume-ok`.
     case basicConsumeOK(BasicConsumeOK)
-    /// `basic.cancel`.
     case basicCancel(BasicCancel)
-    /// `basic.cancel-ok`.
     case basicCancelOK(BasicCancelOK)
-    /// `basic.publish`.
     case basicPublish(BasicPublish)
-    /// `basic.return`.
     case basicReturn(BasicReturn)
-    /// `basic.deliver`.
     case basicDeliver(BasicDeliver)
-    /// `basic.get`.
     case basicGet(BasicGet)
-    /// `basic.get-ok`.
     case basicGetOK(BasicGetOK)
-    /// `basic.get-empty`.
     case basicGetEmpty(BasicGetEmpty)
-    /// `basic.ack`.
     case basicAck(BasicAck)
-    /// `basic.reject`.
     case basicReject(BasicReject)
-    /// `basic.recover-async`.
     case basicRecoverAsync(BasicRecoverAsync)
-    /// `basic.recover`.
     case basicRecover(BasicRecover)
-    /// `basic.recover-ok`.
     case basicRecoverOK(BasicRecoverOK)
-    /// `basic.nack`.
     case basicNack(BasicNack)
-    /// `confirm.select`.
     case confirmSelect(ConfirmSelect)
-    /// `confirm.select-ok`.
     case confirmSelectOK(ConfirmSelectOK)
-    /// `tx.select`.
     case txSelect(TxSelect)
-    /// `tx.select-ok`.
     case txSelectOK(TxSelectOK)
-    /// `tx.commit`.
     case txCommit(TxCommit)
-    /// `tx.commit-ok`.
     case txCommitOK(TxCommitOK)
-    /// `tx.rollback`.
     case txRollback(TxRollback)
-    /// `tx.rollback-ok`.
     case txRollbackOK(TxRollbackOK)
 
     /// Reads a method frame's payload. Arguments must end where the payload does.

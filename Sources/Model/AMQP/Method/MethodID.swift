@@ -3,7 +3,7 @@ public import WarrenBasics
 /// Class and method number of a method (AMQP 0-9-1 §4.2.4).
 @frozen
 public struct MethodID: Hashable, Sendable, CustomStringConvertible {
-    /// Class in the upper, method in the lower half: the first four octets of a method frame's payload.
+    /// The first four bytes of a method frame's payload. The upper half is the class, and the lower half is the method.
     public let rawValue: UInt32
 
     /// The method whose payload begins with this word.
@@ -33,7 +33,7 @@ public struct MethodID: Hashable, Sendable, CustomStringConvertible {
     /// The method's name, such as "queue.declare"; for a method that AMQP does not have, the numbers.
     public var name: String { MethodNames.all[self] ?? "\(classID).\(methodID)" }
 
-    /// The name.
+    /// The same as ``name``.
     public var description: String { name }
 
     @inlinable
@@ -45,11 +45,11 @@ public protocol MethodPayload {
     /// Class and method number.
     static var id: MethodID { get }
 
-    /// Reads the arguments behind the method id.
-    /// - Throws: If the arguments are cut short or malformed.
+    /// Reads the arguments that follow the method id.
+    /// - Throws: If the arguments are truncated or malformed.
     init(decoding reader: inout WireReader) throws(WireError)
 
-    /// Writes the arguments behind the method id.
+    /// Writes the arguments that follow the method id.
     func encodeArguments(into writer: inout WireWriter)
 }
 
@@ -78,7 +78,7 @@ extension EmptyMethod {
 public enum MethodError: Error, Hashable, Sendable {
     /// AMQP 0-9-1 has no such method.
     case unknown(MethodID)
-    /// The arguments do not fit the method: too short, too long, or with an invalid value. A payload too short for a
-    /// class and a method has id 0.
+    /// The arguments are too short, too long, or have an invalid value. The id is 0 if the payload is too short to
+    /// contain one.
     case malformed(MethodID, WireError)
 }

@@ -10,7 +10,7 @@ package struct QueueDeclare: MethodPayload, Hashable, Sendable {
     package var exclusive: Bool
     /// Delete the queue once its last consumer is gone.
     package var autoDelete: Bool
-    /// No reply is wanted.
+    /// Whether the peer should send no reply.
     package var noWait: Bool
     package var arguments: FieldTable
 
@@ -27,7 +27,7 @@ package struct QueueDeclare: MethodPayload, Hashable, Sendable {
         self.arguments = arguments
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readUInt16()
         queue = try reader.readShortString()
@@ -54,9 +54,8 @@ package struct QueueDeclare: MethodPayload, Hashable, Sendable {
 package struct QueueDeclareOK: MethodPayload, Hashable, Sendable {
     package static let id = MethodID(classID: 50, methodID: 11)
     package var queue: String
-    /// How many messages.
+    /// The number of ready messages in the queue.
     package var messageCount: UInt32
-    /// How many consumers.
     package var consumerCount: UInt32
 
     package init(queue: String = "", messageCount: UInt32 = 0, consumerCount: UInt32 = 0) {
@@ -65,7 +64,7 @@ package struct QueueDeclareOK: MethodPayload, Hashable, Sendable {
         self.consumerCount = consumerCount
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
         queue = try reader.readShortString()
         messageCount = try reader.readUInt32()
@@ -84,9 +83,8 @@ package struct QueueBind: MethodPayload, Hashable, Sendable {
     package static let id = MethodID(classID: 50, methodID: 20)
     package var queue: String
     package var exchange: String
-    /// The routing key.
     package var routingKey: String
-    /// No reply is wanted.
+    /// Whether the peer should send no reply.
     package var noWait: Bool
     package var arguments: FieldTable
 
@@ -101,7 +99,7 @@ package struct QueueBind: MethodPayload, Hashable, Sendable {
         self.arguments = arguments
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readUInt16()
         queue = try reader.readShortString()
@@ -133,7 +131,7 @@ package struct QueueBindOK: EmptyMethod, Hashable, Sendable {
 package struct QueuePurge: MethodPayload, Hashable, Sendable {
     package static let id = MethodID(classID: 50, methodID: 30)
     package var queue: String
-    /// No reply is wanted.
+    /// Whether the peer should send no reply.
     package var noWait: Bool
 
     package init(queue: String = "", noWait: Bool = false) {
@@ -141,7 +139,7 @@ package struct QueuePurge: MethodPayload, Hashable, Sendable {
         self.noWait = noWait
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readUInt16()
         queue = try reader.readShortString()
@@ -159,14 +157,14 @@ package struct QueuePurge: MethodPayload, Hashable, Sendable {
 /// `queue.purge-ok` (AMQP 0-9-1 §1.7).
 package struct QueuePurgeOK: MethodPayload, Hashable, Sendable {
     package static let id = MethodID(classID: 50, methodID: 31)
-    /// How many messages.
+    /// The number of messages that were removed.
     package var messageCount: UInt32
 
     package init(messageCount: UInt32 = 0) {
         self.messageCount = messageCount
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
         messageCount = try reader.readUInt32()
     }
@@ -184,7 +182,7 @@ package struct QueueDelete: MethodPayload, Hashable, Sendable {
     package var ifUnused: Bool
     /// Only if it has no messages.
     package var ifEmpty: Bool
-    /// No reply is wanted.
+    /// Whether the peer should send no reply.
     package var noWait: Bool
 
     package init(queue: String = "", ifUnused: Bool = false, ifEmpty: Bool = false, noWait: Bool = false) {
@@ -194,7 +192,7 @@ package struct QueueDelete: MethodPayload, Hashable, Sendable {
         self.noWait = noWait
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readUInt16()
         queue = try reader.readShortString()
@@ -214,14 +212,14 @@ package struct QueueDelete: MethodPayload, Hashable, Sendable {
 /// `queue.delete-ok` (AMQP 0-9-1 §1.7).
 package struct QueueDeleteOK: MethodPayload, Hashable, Sendable {
     package static let id = MethodID(classID: 50, methodID: 41)
-    /// How many messages.
+    /// The number of messages that were deleted with the queue.
     package var messageCount: UInt32
 
     package init(messageCount: UInt32 = 0) {
         self.messageCount = messageCount
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
         messageCount = try reader.readUInt32()
     }
@@ -236,7 +234,6 @@ package struct QueueUnbind: MethodPayload, Hashable, Sendable {
     package static let id = MethodID(classID: 50, methodID: 50)
     package var queue: String
     package var exchange: String
-    /// The routing key.
     package var routingKey: String
     package var arguments: FieldTable
 
@@ -249,7 +246,7 @@ package struct QueueUnbind: MethodPayload, Hashable, Sendable {
         self.arguments = arguments
     }
 
-    /// - Throws: If the arguments behind the method id are cut short or malformed.
+    /// - Throws: If the arguments are truncated or malformed.
     package init(decoding reader: inout WireReader) throws(WireError) {
         _ = try reader.readUInt16()
         queue = try reader.readShortString()

@@ -2,10 +2,10 @@
 public enum CopyHeader: String, Sendable {
     /// Consumers see these keys.
     case open = "CC"
-    /// The broker takes this header off.
+    /// The broker removes this header before it delivers the message.
     case blind = "BCC"
 
-    /// Nil for any other header.
+    /// Recognises a header by its name. Returns nil for any other header.
     public init?(name: UnsafeRawBufferPointer) {
         guard name.count <= 3 else { return nil }
         self.init(rawValue: String(decoding: name, as: UTF8.self))

@@ -6,30 +6,30 @@ public struct BasicProperties: Hashable, Sendable {
     public var contentEncoding: String?
     /// Headers that applications and exchanges read.
     public var headers: FieldTable?
-    /// 1 transient, 2 persistent.
+    /// 1 for a transient message, 2 for a persistent one.
     public var deliveryMode: UInt8?
     /// 0 to 9, or up to the queue's `x-max-priority` where that is higher.
     public var priority: UInt8?
-    /// For the application: which request this answers.
+    /// An application's identifier of the request that this message answers.
     public var correlationID: String?
     /// Where to reply to.
     public var replyTo: String?
-    /// Milliseconds to live, as text.
+    /// The message's time to live in milliseconds, as text.
     public var expiration: String?
-    /// For the application: which message this is.
+    /// An application's identifier of the message.
     public var messageID: String?
-    /// Seconds since 1970.
+    /// A time that the publisher sets, in seconds since 1970.
     public var timestamp: UInt64?
-    /// For the application: the kind of message.
+    /// An application's name for the kind of message.
     public var type: String?
-    /// The user that published; the broker checks it.
+    /// The user that published the message. The broker validates it.
     public var userID: String?
-    /// For the application: the application that published.
+    /// The application that published the message.
     public var appID: String?
     /// Deprecated, but still carried.
     public var clusterID: String?
 
-    /// Properties; each is absent by default.
+    /// Creates properties. Each is absent by default.
     public init(
         contentType: String? = nil, contentEncoding: String? = nil, headers: FieldTable? = nil,
         deliveryMode: UInt8? = nil, priority: UInt8? = nil, correlationID: String? = nil, replyTo: String? = nil,
@@ -53,7 +53,7 @@ public struct BasicProperties: Hashable, Sendable {
     }
 
     /// Reads property flags and the properties that they name (AMQP 0-9-1 §4.2.6.1).
-    /// - Throws: If the bytes are cut short or malformed.
+    /// - Throws: If the bytes are truncated or malformed.
     public init(decoding reader: inout WireReader) throws(WireError) {
         self.init()
         let flags = PropertyFlags(rawValue: try reader.readUInt16())

@@ -9,10 +9,11 @@ public enum HeaderChange: Hashable, Sendable {
 }
 
 extension ContentHeader {
-    /// Copies the property flags and properties of a header frame's payload, with some headers changed and others
-    /// added at the end. Everything else
-    /// is copied octet for octet, so values that this library cannot read are kept. A header table that becomes empty
-    /// is left out.
+    /// Copies the property flags and properties of a header frame's payload, with some headers changed and others added
+    /// at the end.
+    ///
+    /// Everything else is copied byte for byte, so values that this library cannot read are kept. A header table that
+    /// becomes empty is left out.
     /// - Throws: If the payload is not a content header.
     public static func rewriteProperties(
         of payload: UnsafeRawBufferPointer, into writer: inout WireWriter, adding added: FieldTable = FieldTable(),
@@ -33,16 +34,16 @@ extension ContentHeader {
         if flags.contains(.contentType) { writer.writeShortBytes(try reader.readShortBytes()) }
         if flags.contains(.contentEncoding) { writer.writeShortBytes(try reader.readShortBytes()) }
         if scan.headers != nil { _ = try reader.readLongBytes() }
-        let length = writer.count
+        let lengthOffset = writer.count
         writer.write(UInt32(0))
         if let headers = scan.headers { try rewrite(headers, into: &writer, change) }
         added.encodePairs(into: &writer)
-        if writer.count == length + 4 {
+        if writer.count == lengthOffset + 4 {
             flags.remove(.headers)
-            writer.truncate(to: length)
+            writer.truncate(to: lengthOffset)
             writer.overwrite(flags.rawValue, at: start)
         } else {
-            writer.overwrite(UInt32(writer.count - length - 4), at: length)
+            writer.overwrite(UInt32(writer.count - lengthOffset - 4), at: lengthOffset)
         }
         writer.write(reader.readRest())
     }
@@ -54,9 +55,9 @@ extension ContentHeader {
         var reader = WireReader(pairs)
         while reader.remaining > 0 {
             let name = try reader.readShortBytes()
-            let place = pairs.count - reader.remaining
+            let valueStart = pairs.count - reader.remaining
             try FieldValue.skip(&reader)
-            let value = UnsafeRawBufferPointer(rebasing: pairs[place..<(pairs.count - reader.remaining)])
+            let value = UnsafeRawBufferPointer(rebasing: pairs[valueStart..<(pairs.count - reader.remaining)])
             switch change(name) {
             case .keep: writer.writeShortBytes(name)
             case .drop: continue

@@ -4,12 +4,12 @@ public struct ContentHeader: Hashable, Sendable {
     public var classID: UInt16
     /// Must be 0; RabbitMQ refuses anything else.
     public var weight: UInt16
-    /// Octets of the body that follows.
+    /// The size of the body that follows, in bytes.
     public var bodySize: UInt64
     /// The message's properties.
     public var properties: BasicProperties
 
-    /// A header of class basic, unless said otherwise.
+    /// Creates a header, by default of the class basic.
     public init(
         classID: UInt16 = BasicPublish.id.classID, weight: UInt16 = 0, bodySize: UInt64,
         properties: BasicProperties = BasicProperties()
@@ -21,7 +21,7 @@ public struct ContentHeader: Hashable, Sendable {
     }
 
     /// Reads a header frame's payload. Properties must end where the payload does.
-    /// - Throws: If the bytes are cut short or malformed.
+    /// - Throws: If the bytes are truncated or malformed.
     public init(decoding payload: UnsafeRawBufferPointer) throws(WireError) {
         var reader = WireReader(payload)
         classID = try reader.readUInt16()

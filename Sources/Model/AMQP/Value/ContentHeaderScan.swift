@@ -2,7 +2,7 @@
 /// checked; nothing is copied or allocated.
 @frozen
 public struct ContentHeaderScan {
-    /// Octets of the body that follows.
+    /// The size of the body that follows, in bytes.
     public let bodySize: UInt64
     /// 2 is persistent; 0 when the property is absent.
     public let deliveryMode: UInt8
@@ -12,10 +12,10 @@ public struct ContentHeaderScan {
     public let expiration: UnsafeRawBufferPointer?
     /// The user that the publisher claims to be, if any.
     public let userID: UnsafeRawBufferPointer?
-    /// The headers' pairs, without the length before them, if any: what `FieldTable.init(decodingPairs:)` reads.
+    /// The encoded pairs of the header table without its length, as `FieldTable.init(decodingPairs:)` reads them.
     public let headers: UnsafeRawBufferPointer?
-    /// Whether the properties ask the broker for more than routing by the key: a header is named `CC` or `BCC`, or
-    /// `reply_to` is `DirectReplyTo.name`.
+    /// Whether routing needs more than the routing key, because there is a `CC` or `BCC` header, or `reply_to` is
+    /// `DirectReplyTo.name`.
     public let hasAddresses: Bool
 
     /// Reads a header frame's payload. The buffers are parts of `payload` and valid as long as it is.
@@ -93,7 +93,7 @@ extension FieldTable {
 
 extension FieldValue {
     /// Skips a value: checks its structure without building it.
-    /// - Throws: If the bytes are cut short or malformed.
+    /// - Throws: If the bytes are truncated or malformed.
     public static func skip(_ reader: inout WireReader) throws(WireError) { try check(&reader, depth: 0) }
 
     fileprivate static func check(_ reader: inout WireReader, depth: Int) throws(WireError) {

@@ -1,6 +1,6 @@
 extension FieldTable {
     /// Reads pairs until the bytes end, as in SASL AMQPLAIN, whose response is a table without its length.
-    /// - Throws: If the bytes are cut short or malformed.
+    /// - Throws: If the bytes are truncated or malformed.
     public init(decodingPairs reader: inout WireReader) throws(WireError) { try self.init(&reader, depth: 0) }
 
     init(_ reader: inout WireReader, depth: Int) throws(WireError) {
@@ -21,8 +21,8 @@ extension FieldTable {
 }
 
 extension WireReader {
-    /// A field table: four length octets, then its pairs.
-    /// - Throws: If the bytes are cut short or malformed.
+    /// Reads a field table: a four-byte length, then the pairs.
+    /// - Throws: If the bytes are truncated or malformed.
     public mutating func readTable() throws(WireError) -> FieldTable {
         var inner = WireReader(try readLongBytes())
         return try FieldTable(&inner, depth: 0)
@@ -34,13 +34,13 @@ extension WireReader {
 }
 
 extension WireWriter {
-    /// A field table: four length octets, then its pairs.
+    /// Writes a field table: a four-byte length, then the pairs.
     public mutating func write(_ table: FieldTable) { writeSized { table.encodePairs(into: &$0) } }
 
-    /// A long string.
+    /// Writes a long string.
     public mutating func write(long bytes: [UInt8]) { bytes.withUnsafeBytes { writeLongBytes($0) } }
 
-    /// Four length octets, then what `content` writes.
+    /// Writes a four-byte length, followed by whatever `content` writes.
     mutating func writeSized(_ content: (inout WireWriter) -> Void) {
         let offset = count
         write(UInt32(0))

@@ -1,10 +1,10 @@
-/// Names and values in the order in which they came (AMQP 0-9-1 §4.2.5.5).
+/// Names and values in the order in which they were received (AMQP 0-9-1 §4.2.5.5).
 public struct FieldTable: Hashable, Sendable, ExpressibleByDictionaryLiteral {
     /// One name and its value.
     public struct Pair: Hashable, Sendable {
-        /// The name.
+        /// The name, which need not be unique within a table.
         public var name: String
-        /// The value.
+        /// The value with its AMQP type.
         public var value: FieldValue
 
         /// A name of up to 255 bytes and its value.
@@ -60,8 +60,8 @@ public struct FieldTable: Hashable, Sendable, ExpressibleByDictionaryLiteral {
         pairs = order.map { pairs[$0] }
     }
 
-    /// Why the table cannot be sent, or cannot be read back after a restart; nil if it can. Tables from AMQP clients
-    /// have no flaw; tables made from JSON may have one.
+    /// Why the table cannot be sent, or could not be read back after a restart; nil if it is valid. Only tables that
+    /// were converted from JSON can be invalid.
     public var flaw: String? {
         if let flaw = flaw(depth: 0) { return flaw }
         var writer = WireWriter()

@@ -5,7 +5,7 @@ public import WarrenBasics
 public enum WireError: Error, Equatable, Sendable {
     /// The bytes ended inside a value.
     case truncated
-    /// A value that the protocol does not allow here, or bytes behind the last value.
+    /// A value that the protocol does not allow here, or extra bytes after the last value.
     case malformed
     /// A short string that is not UTF-8, where the protocol wants text (AMQP 0-9-1 §4.2.5.3).
     case notText
@@ -47,22 +47,22 @@ public struct WireReader {
     @inlinable @inline(__always)
     public mutating func readUInt64() throws(WireError) -> UInt64 { try readInteger() }
 
-    /// The bytes of a short string (one length octet, then at most 255 bytes), without its length octet.
+    /// The bytes of a short string, without the byte that holds its length.
     /// - Throws: `truncated` if the bytes end too early.
     @inlinable @inline(__always)
     public mutating func readShortBytes() throws(WireError) -> UnsafeRawBufferPointer {
         try readBytes(Int(try readUInt8()))
     }
 
-    /// The bytes of a long string (four length octets), without its length.
+    /// The bytes of a long string, without the four bytes that hold its length.
     /// - Throws: `truncated` if the bytes end too early.
     @inlinable
     public mutating func readLongBytes() throws(WireError) -> UnsafeRawBufferPointer {
         try readBytes(Int(try readUInt32()))
     }
 
-    /// A short string as text; bytes that are not UTF-8 are `notText`.
-    /// - Throws: `truncated` if the bytes end too early.
+    /// A short string as text.
+    /// - Throws: `truncated` if the bytes end too early, and `notText` if they are not UTF-8.
     public mutating func readShortString() throws(WireError) -> String {
         let bytes = try readShortBytes()
         // Names are nearly always ASCII, which needs no validation; that is four times as fast.

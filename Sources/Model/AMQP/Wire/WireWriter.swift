@@ -2,15 +2,15 @@ public import WarrenBasics
 
 /// Builds AMQP 0-9-1 bytes (§4.2.5) in one growing block of memory: a connection's outbound buffer.
 ///
-/// Writing costs a bounds check and a store; the block doubles when it is full and is kept from flush to flush.
-/// `reset()` forgets the bytes, `shrink(to:)` gives memory back after a burst.
+/// A write costs a bounds check and a store. The block doubles when it is full, and is reused after each flush.
+/// `reset()` discards the bytes, and `shrink(to:)` releases memory after a burst.
 @frozen
 public struct WireWriter: ~Copyable {
     @usableFromInline var base: UnsafeMutableRawPointer
     @usableFromInline var capacity: Int
     @usableFromInline var used: Int
 
-    /// Bytes written and not yet forgotten.
+    /// The number of bytes in the buffer.
     @inlinable public var count: Int { used }
 
     /// An empty buffer with room for `capacity` bytes.
@@ -29,11 +29,11 @@ public struct WireWriter: ~Copyable {
     @inlinable
     public var bytes: UnsafeRawBufferPointer { UnsafeRawBufferPointer(start: base, count: count) }
 
-    /// Forgets the written bytes and keeps the memory.
+    /// Discards the written bytes and keeps the memory.
     @inlinable
     public mutating func reset() { used = 0 }
 
-    /// Forgets everything after the first `newCount` bytes.
+    /// Discards everything after the first `newCount` bytes.
     @inlinable
     public mutating func truncate(to newCount: Int) {
         precondition(newCount >= 0 && newCount <= count)
@@ -63,7 +63,8 @@ public struct WireWriter: ~Copyable {
         capacity = newCapacity
     }
 
-    /// Room for `size` bytes that the caller fills at once; they count as written.
+    /// Appends `size` uninitialised bytes, which the caller must fill through the returned writer before the next
+    /// write.
     @inlinable @inline(__always)
     public mutating func append(size: Int) -> ByteWriter {
         reserve(size)
@@ -78,23 +79,23 @@ public struct WireWriter: ~Copyable {
         writer.write(value, .big)
     }
 
-    /// One octet.
+    /// Writes one byte.
     @inlinable @inline(__always)
     public mutating func write(_ value: UInt8) { writeInteger(value) }
 
-    /// A two-octet integer, network byte order.
+    /// Writes a two-byte integer in network byte order.
     @inlinable @inline(__always)
     public mutating func write(_ value: UInt16) { writeInteger(value) }
 
-    /// A four-octet integer, network byte order.
+    /// Writes a four-byte integer in network byte order.
     @inlinable @inline(__always)
     public mutating func write(_ value: UInt32) { writeInteger(value) }
 
-    /// An eight-octet integer, network byte order.
+    /// Writes an eight-byte integer in network byte order.
     @inlinable @inline(__always)
     public mutating func write(_ value: UInt64) { writeInteger(value) }
 
-    /// Bytes as they are.
+    /// Copies bytes as they are.
     @inlinable @inline(__always)
     public mutating func write(_ bytes: UnsafeRawBufferPointer) {
         guard let start = bytes.baseAddress, bytes.count > 0 else { return }
@@ -102,22 +103,22 @@ public struct WireWriter: ~Copyable {
         writer.write(from: start, count: bytes.count)
     }
 
-    /// Overwrites the four octets at `offset`, for lengths that are known only afterwards.
+    /// Overwrites the four bytes at `offset`, for lengths that are known only afterwards.
     @inlinable
     public mutating func overwrite(_ value: UInt32, at offset: Int) {
         precondition(offset >= 0 && offset + 4 <= count)
         (base + offset).storeBytes(of: value.bigEndian, as: UInt32.self)
     }
 
-    /// Overwrites the two octets at `offset`, for flags that are known only afterwards.
+    /// Overwrites the two bytes at `offset`, for flags that are known only afterwards.
     @inlinable
     public mutating func overwrite(_ value: UInt16, at offset: Int) {
         precondition(offset >= 0 && offset + 2 <= count)
         (base + offset).storeBytes(of: value.bigEndian, as: UInt16.self)
     }
 
-    /// A short string: one length octet, then the bytes. Text over 255 bytes is cut
-    /// before the first Unicode scalar that does not fit, so what is written is UTF-8 whatever the length.
+    /// Writes a short string: a one-byte length, then the bytes. Text over 255 bytes is cut before the first Unicode
+    /// scalar that does not fit, so the result is always valid UTF-8.
     public mutating func writeShortString(_ text: String) {
         var text = text
         text.withUTF8 { bytes in
@@ -129,7 +130,7 @@ public struct WireWriter: ~Copyable {
         }
     }
 
-    /// A short string of at most 255 raw bytes.
+    /// Writes a short string of at most 255 raw bytes.
     @inlinable
     public mutating func writeShortBytes(_ bytes: UnsafeRawBufferPointer) {
         precondition(bytes.count <= 255)
@@ -137,7 +138,7 @@ public struct WireWriter: ~Copyable {
         write(bytes)
     }
 
-    /// A long string: four length octets, then the bytes.
+    /// Writes a long string: a four-byte length, then the bytes.
     public mutating func writeLongBytes(_ bytes: UnsafeRawBufferPointer) {
         write(UInt32(bytes.count))
         write(bytes)

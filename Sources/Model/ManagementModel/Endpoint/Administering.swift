@@ -3,8 +3,8 @@
 /// When a call returns, the broker has accepted the change. No call is retried automatically: after
 /// ``EndpointError/timedOut(_:after:)`` it is unknown whether the change happened.
 package protocol Administering: Sendable {
-    /// Declares a vhost; one that exists stays as it is.
-    /// - Throws: `forbidden` without the tag administrator.
+    /// Declares a vhost. An existing one is left unchanged.
+    /// - Throws: `forbidden` if the user lacks the `administrator` tag.
     func declareVhost(name: String) async throws(EndpointError)
 
     /// Deletes a vhost with all its queues, messages and exchanges; connections that use it are closed.
@@ -37,7 +37,7 @@ package protocol Administering: Sendable {
     /// - Throws: `notFound` if one of the two ends does not exist.
     func bind(_ binding: BindingInfo) async throws(EndpointError)
 
-    /// Removes a binding as it was listed.
+    /// Removes a binding. Pass it as the broker listed it, with its `propertiesKey`.
     func unbind(_ binding: BindingInfo) async throws(EndpointError)
 
     /// Sets a policy, replacing one of the same name. It applies at once to everything that its pattern matches.
@@ -52,7 +52,7 @@ package protocol Administering: Sendable {
     /// - Throws: `notFound` if the exchange does not exist.
     func publish(_ message: OutgoingMessage, vhost: String, exchange: String) async throws(EndpointError) -> Bool
 
-    /// Reads up to `count` messages from the head of a queue, each body cut to `truncate` bytes where given.
+    /// Reads up to `count` messages from the head of a queue. With `truncate`, each body is cut to that many bytes.
     ///
     /// This changes the queue, whatever the `mode`: messages that stay are marked redelivered, and a quorum queue
     /// counts the delivery.
@@ -79,7 +79,7 @@ package struct ExchangeSettings: Hashable, Sendable {
     /// Its arguments, `alternate-exchange` among them.
     package var arguments: [String: JSONValue]
 
-    /// Settings, durable by default.
+    /// Creates the settings of an exchange, which is durable by default.
     package init(
         type: String, durable: Bool = true, autoDelete: Bool = false, internal: Bool = false,
         arguments: [String: JSONValue] = [:]
@@ -100,7 +100,7 @@ package struct QueueSettings: Hashable, Sendable {
     package var autoDelete: Bool
     /// Its arguments, `x-queue-type` among them.
     package var arguments: [String: JSONValue]
-    /// The node that declares it, as if the client were connected there; `nil` for the endpoint's own.
+    /// The node on which to declare the queue, as if the client were connected there; `nil` for the endpoint's node.
     package var node: String?
 
     /// Its type, kept as the argument `x-queue-type`; `nil` leaves the choice to the broker (classic by default).
@@ -109,7 +109,7 @@ package struct QueueSettings: Hashable, Sendable {
         set { arguments["x-queue-type"] = newValue.map { .string($0.rawValue) } }
     }
 
-    /// Settings, durable by default.
+    /// Creates the settings of a queue, which is durable by default.
     package init(
         durable: Bool = true, autoDelete: Bool = false, type: QueueType? = nil,
         arguments: [String: JSONValue] = [:]

@@ -1,10 +1,10 @@
-/// Makes two requests side by side.
+/// Makes two requests concurrently.
 /// - Throws: The error of the first, or else that of the second.
 package func concurrently<First: Sendable, Second: Sendable>(
     _ first: @Sendable () async throws(EndpointError) -> First,
     and second: @escaping @Sendable () async throws(EndpointError) -> Second
 ) async throws(EndpointError) -> (First, Second) {
-    // `async let` loses the type of an error, so the error travels in a result.
+    // `async let` erases the type of an error, so the error is returned in a `Result`.
     async let later: Result<Second, EndpointError> = {
         do throws(EndpointError) { return .success(try await second()) } catch { return .failure(error) }
     }()

@@ -1,26 +1,29 @@
 /// An endpoint whose users, permissions, limits, parameters and definitions can be read and changed.
 package protocol Configuring: Sendable {
-    /// The settings of some kinds, by vhost, kind and name: of one vhost or of all that the user may see, and with one
-    /// name or with any. Users come with the hashes of their passwords.
+    /// Lists the settings of the given kinds, sorted by vhost, kind and name. Users include their password hashes.
+    ///
+    /// If `vhost` is nil, the list covers all vhosts that the user may see. If `name` is nil, it covers all names.
     /// - Throws: ``EndpointError/notFound(_:)`` if the vhost does not exist.
     func settings(_ kinds: [Setting.Kind], vhost: String?, name: String?) async throws(EndpointError) -> [Setting]
 
-    /// Stores settings, in place of those with the same IDs. Nothing is stored if one of them is
-    /// ``EndpointError/refused(_:reason:)``, or if its vhost or user is ``EndpointError/notFound(_:)``. A remote endpoint
-    /// sends them one by one, so those before the error stay.
+    /// Stores settings, replacing those with the same IDs.
+    ///
+    /// If one of them fails, the embedded broker stores none. A remote endpoint sends them one by one, so those before
+    /// the error remain.
+    /// - Throws: `refused` if a setting is invalid, and `notFound` if its vhost or user does not exist.
     func set(_ settings: [Setting]) async throws(EndpointError)
 
-    /// Removes settings. One that is not there is no error.
+    /// Removes settings. It is not an error if one does not exist.
     func clear(_ ids: [Setting.ID]) async throws(EndpointError)
 
     /// The parameters of all components in one vhost, or in all. Their values may hold passwords.
     func runtimeParameters(vhost: String?) async throws(EndpointError) -> [ParameterInfo]
 
-    /// Stores a parameter, in place of the one with the same vhost, component and name.
+    /// Stores a parameter, replacing the one with the same vhost, component and name.
     /// - Throws: `refused` if the component is unknown or the value is invalid.
     func setRuntimeParameter(_ parameter: ParameterInfo, vhost: String) async throws(EndpointError)
 
-    /// Removes a parameter. One that is not there is no error.
+    /// Removes a parameter. It is not an error if it does not exist.
     func clearRuntimeParameter(component: String, _ id: ObjectID) async throws(EndpointError)
 
     /// The definitions of the broker, or of one vhost.
@@ -28,9 +31,9 @@ package protocol Configuring: Sendable {
     func definitions(vhost: String?) async throws(EndpointError) -> BrokerDefinitions
 
     /// Adds definitions to the broker, or their exchanges, queues, bindings, policies and parameters to one vhost.
-    /// Settings and policies replace those of the same name; exchanges and queues that exist stay as they are. Nothing
-    /// changes if any item is ``EndpointError/refused(_:reason:)``. After another error a part may be there, and the
-    /// same call adds the rest.
+    /// Settings and policies replace those of the same name. Existing exchanges and queues are left unchanged.
+    /// - Throws: `refused` if an item is invalid, in which case nothing has changed. After any other error some items
+    ///   may have been added, and repeating the call adds the rest.
     func add(_ definitions: BrokerDefinitions, vhost: String?) async throws(EndpointError)
 }
 
@@ -55,16 +58,15 @@ extension Configuring {
     }
 
     private func settingIDs(component: String, _ id: ObjectID) async throws(EndpointError) -> [Setting.ID] {
-        try await runtimeParameters(vhost: id.vhost).first {
-            $0.component == component && $0.name.exact == id.name.exact
-        }?
-        .settings(in: id.vhost).map(\.id) ?? []
+        let parameters = try await runtimeParameters(vhost: id.vhost)
+        let parameter = parameters.first { $0.component == component && $0.name.exact == id.name.exact }
+        return try parameter?.settings(in: id.vhost).map(\.id) ?? []
     }
 }
 
 /// An endpoint that a server offers to the broker's users, each with their own rights.
 package protocol Authorizing: Sendable {
-    /// What the server needs to let a user in; nil if there is no such user.
+    /// The account against which the server authenticates a user; nil if there is no such user.
     func account(of user: String) async throws(EndpointError) -> Account?
 
     /// The same endpoint for one user. Its lists hold only what that user may see, and it throws

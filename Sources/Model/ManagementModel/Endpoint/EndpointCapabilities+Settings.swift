@@ -7,7 +7,13 @@ extension EndpointCapabilities {
     package var hasUserLimits: Bool { product != .lavinMQ }
 
     /// Whether a vhost has a default queue type: RabbitMQ since 3.11. RabbitMQ 3.10 accepts the field and ignores it.
-    package var hasDefaultQueueType: Bool { product == .warren || (product == .rabbitMQ && isAtLeast(3, 11)) }
+    package var hasDefaultQueueType: Bool {
+        switch product {
+        case .warren: true
+        case .rabbitMQ: isAtLeast(3, 11)
+        case .lavinMQ, .other: false
+        }
+    }
 
     /// Whether the description and the tags of an existing vhost can be changed. LavinMQ answers 204 and keeps them.
     package var changesVhostDescriptions: Bool { product != .lavinMQ }

@@ -1,6 +1,6 @@
 /// Capabilities that follow from the product and its version, as observed on RabbitMQ 3.10.8, 4.0.5 and 4.3.6.
 extension EndpointCapabilities {
-    /// Product and version for a person: "RabbitMQ 4.3.6".
+    /// The product and its version for display: "RabbitMQ 4.3.6".
     package var productTitle: String { version.isEmpty ? product.name : "\(product.name) \(version)" }
 
     /// Whether the version is this one or a later one. An unknown version counts as 0.0.
@@ -27,7 +27,7 @@ extension EndpointCapabilities {
     /// Whether it can have shovels and federation links. RabbitMQ needs plugins for them.
     package var forwardsMessages: Bool { product == .rabbitMQ || product == .lavinMQ }
 
-    /// The tag that shows shovels.
+    /// The tag that a user needs to list shovels.
     package var shovelTag: EndpointUser.Tag { product == .lavinMQ ? .policymaker : .monitoring }
 
     /// Whether the leader of one quorum queue can be moved. RabbitMQ has no such call in its HTTP API.

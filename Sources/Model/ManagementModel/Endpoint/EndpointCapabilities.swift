@@ -2,16 +2,14 @@
 package struct EndpointCapabilities: Hashable, Sendable {
     /// The broker behind the endpoint.
     package enum Product: Hashable, Sendable {
-        /// RabbitMQ.
         case rabbitMQ
-        /// LavinMQ.
         case lavinMQ
         /// Another Warren, or the one in this process.
         case warren
         /// Another product, by the name that it reports.
         case other(String)
 
-        /// Its name for a person.
+        /// The name for display.
         package var name: String {
             switch self {
             case .rabbitMQ: "RabbitMQ"
@@ -24,11 +22,11 @@ package struct EndpointCapabilities: Hashable, Sendable {
 
     /// Which broker this is.
     package var product: Product
-    /// The product's version, such as "3.10.8"; empty where it does not say.
+    /// The product's version, such as "3.10.8"; empty if the broker does not report it.
     package var version: String
-    /// True for the engine in this process: cheap to ask, so polled every second and without back-off to 5 s.
+    /// True for the engine in this process. Its requests are cheap, so it is polled every second without backing off.
     package var isEmbedded: Bool
-    /// How often the numbers behind the replies change; asking faster shows nothing new.
+    /// How often the broker updates its statistics. Polling more often shows nothing new.
     /// RabbitMQ collects every 5 s (`collect_statistics_interval`).
     package var statisticsInterval: Duration
     /// The largest page `queues` may ask for.
@@ -38,7 +36,8 @@ package struct EndpointCapabilities: Hashable, Sendable {
     /// Whether a queue list without statistics can be asked for
     /// (`disable_stats` and `enable_queue_totals`, RabbitMQ 3.10 and later).
     package var listsWithoutStatistics: Bool
-    /// How many queues it had when it was asked, if it can count them all at once (``QueueCounting``); else `nil`.
+    /// The number of queues when the capabilities were read; `nil` if the endpoint cannot count them all at once
+    /// (``QueueCounting``).
     package var countableQueues: Int?
     /// Whether it keeps samples of its figures (``HistoryKeeping``).
     package var keepsHistory = false
@@ -52,7 +51,8 @@ package struct EndpointCapabilities: Hashable, Sendable {
     package var injectsFaults: Bool
     /// Whether it records what happens to its cluster (``TimelineRecording``).
     package var recordsTimeline: Bool
-    /// The user of the console; `nil` if the broker does not say, and in this process, where everything is allowed.
+    /// The console's user; `nil` if the broker does not report it, and for the embedded broker, which allows
+    /// everything.
     package var user: EndpointUser?
 
     /// The most items RabbitMQ puts on a page (`pagination` in its HTTP API help).
@@ -66,7 +66,7 @@ package struct EndpointCapabilities: Hashable, Sendable {
             hasPolicies: true)
     }
 
-    /// Capabilities; by default only those that every endpoint has.
+    /// Creates capabilities. The defaults are those that every endpoint has.
     package init(
         product: Product, version: String, isEmbedded: Bool = false,
         statisticsInterval: Duration = .seconds(5), maximumPageSize: Int = EndpointCapabilities.largestPage,

@@ -5,11 +5,11 @@ package struct EndpointUser: Hashable, Sendable {
     package enum Tag: String, Hashable, Sendable, CaseIterable {
         /// Sees and changes the virtual hosts it has permissions for, and its own connections.
         case management
-        /// Sets policies as well.
+        /// Can also set policies.
         case policymaker
-        /// Sees nodes and the connections of all users as well.
+        /// Can also see nodes and the connections of all users.
         case monitoring
-        /// Does everything.
+        /// Can do everything.
         case administrator
     }
 
@@ -27,7 +27,9 @@ package struct EndpointUser: Hashable, Sendable {
 
     /// Whether the user has a tag, or another tag that includes it.
     package func has(_ tag: Tag) -> Bool {
-        tags.contains(tag) || tags.contains(.administrator) || (tag == .management && !tags.isEmpty)
+        if tags.contains(tag) || tags.contains(.administrator) { return true }
+        // Every other tag includes `management`.
+        return tag == .management && !tags.isEmpty
     }
 }
 

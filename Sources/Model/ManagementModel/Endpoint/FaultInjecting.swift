@@ -1,4 +1,4 @@
-/// An endpoint that can inject faults into its cluster: Warren's own, in this process or behind `--faults`.
+/// An endpoint that can inject faults into its cluster. Only Warren can, either embedded or started with `--faults`.
 ///
 /// Every call throws an ``EndpointError``: ``EndpointError/notFound(_:)`` if the cluster has no such node, and
 /// ``EndpointError/refused(_:reason:)`` if the node's state does not allow the fault.

@@ -1,9 +1,9 @@
 /// An endpoint with shovels and federation: RabbitMQ with their plugins, and LavinMQ.
 ///
-/// Every call throws an ``EndpointError``. For a list it is ``EndpointError/refused(_:reason:)`` with the plugin's name
+/// Every call throws an ``EndpointError``. Listing throws ``EndpointError/refused(_:reason:)`` with the plugin's name
 /// if that plugin is not enabled.
 package protocol Forwarding: Sendable {
-    /// The shovels that the user may see, also those that are defined and report nothing.
+    /// The shovels that the user may see, including those that are defined but report no status.
     func shovels() async throws(EndpointError) -> [ShovelInfo]
 
     /// Stops a dynamic shovel and starts it again.

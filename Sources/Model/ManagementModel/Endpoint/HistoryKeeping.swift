@@ -1,7 +1,7 @@
 /// An endpoint whose broker keeps samples of its figures (``EndpointCapabilities/keepsHistory``).
 package protocol HistoryKeeping: Sendable {
     /// The samples of about the last minute, oldest first; empty if the broker has none.
-    /// - Throws: ``EndpointError/notFound(_:)`` where there is no such object.
+    /// - Throws: ``EndpointError/notFound(_:)`` if there is no such object.
     func keptSamples(of subject: ChartSubject) async throws(EndpointError) -> [KeptSample]
 }
 
@@ -17,10 +17,10 @@ package enum ChartSubject: Hashable, Sendable {
     case channel(String)
     /// A node, by its name.
     case node(String)
-    /// The last hour of a queue. The other subjects have a minute, except the overview.
+    /// The last hour of a queue. The other subjects, except the overview, cover a minute.
     case queueHour(QueueID)
 
-    /// Nil for another kind of object.
+    /// The queue that the charts are about; nil for any other kind of object.
     package var queue: QueueID? {
         switch self {
         case .queue(let id), .queueHour(let id): id
@@ -29,13 +29,13 @@ package enum ChartSubject: Hashable, Sendable {
     }
 }
 
-/// The figures that a broker has kept of one earlier moment.
+/// The figures that a broker recorded at one earlier moment.
 package struct KeptSample: Hashable, Sendable {
     /// A figure; the raw value is its name in RabbitMQ's HTTP API.
     package enum Figure: String, Hashable, Sendable, CaseIterable {
         case ready = "messages_ready"
         case unacknowledged = "messages_unacknowledged"
-        /// A node's memory, octets.
+        /// A node's memory, bytes.
         case memory = "mem_used"
         /// A node's free disk space, bytes.
         case freeDisk = "disk_free"
@@ -57,15 +57,15 @@ package struct KeptSample: Hashable, Sendable {
         case publishIn = "publish_in"
         /// Messages per second out of an exchange.
         case publishOut = "publish_out"
-        /// Octets per second that a connection received.
+        /// Bytes per second that a connection received.
         case received = "recv_oct"
-        /// Octets per second that a connection sent.
+        /// Bytes per second that a connection sent.
         case sent = "send_oct"
     }
 
     /// How long before the answer the sample was taken.
     package var age: Duration
-    /// The figures that the broker has of that moment.
+    /// The figures that the broker recorded at that moment.
     package var figures: [Figure: Double]
 
     package init(age: Duration, figures: [Figure: Double]) {

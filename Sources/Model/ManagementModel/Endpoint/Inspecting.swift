@@ -2,30 +2,30 @@
 ///
 /// Every call may take as long as the endpoint's own time limits allow, and throws an ``EndpointError``.
 package protocol Inspecting: Sendable {
-    /// Where this is, for a person: without userinfo, such as `http://mq.example:15672` or `demo@local`.
+    /// The address for display, without credentials, such as `http://mq.example:15672` or `demo@local`.
     var address: String { get }
 
-    /// What it is and what it can do. Asked once and remembered by the endpoint.
+    /// The broker's product, version and features. The endpoint requests them once and caches them.
     func capabilities() async throws(EndpointError) -> EndpointCapabilities
 
     /// The broker at a glance.
     func overview() async throws(EndpointError) -> Overview
 
-    /// The nodes it knows, down ones included, by name.
+    /// The nodes of the cluster, including those that are down, sorted by name.
     func nodes() async throws(EndpointError) -> [NodeInfo]
 
-    /// One page of the queues. A page past the end is an empty page, or ``EndpointError/refused(_:reason:)``
-    /// where the broker says so.
+    /// One page of the queues. A page past the end is empty.
+    /// - Throws: ``EndpointError/refused(_:reason:)`` if the broker rejects such a page instead.
     func queues(_ request: QueuePageRequest) async throws(EndpointError) -> Page<QueueInfo>
 
     /// One queue with its consumers.
-    /// - Throws: ``EndpointError/notFound(_:)`` where there is none.
+    /// - Throws: ``EndpointError/notFound(_:)`` if it does not exist.
     func queue(vhost: String, name: String) async throws(EndpointError) -> QueueInfo
 
     func exchanges(_ request: ListRequest) async throws(EndpointError) -> Page<ExchangeInfo>
 
-    /// The bindings at one end, the default exchange's among them, in the broker's order.
-    /// - Throws: ``EndpointError/notFound(_:)`` where the queue or exchange does not exist.
+    /// The bindings in a scope, including those of the default exchange, in the broker's order.
+    /// - Throws: ``EndpointError/notFound(_:)`` if the queue or exchange does not exist.
     func bindings(_ scope: BindingScope) async throws(EndpointError) -> [BindingInfo]
 
     /// One page of the client connections.
@@ -34,7 +34,7 @@ package protocol Inspecting: Sendable {
     func channels(_ request: ListRequest) async throws(EndpointError) -> Page<ChannelInfo>
 
     /// One channel with its consumers.
-    /// - Throws: ``EndpointError/notFound(_:)`` where there is none.
+    /// - Throws: ``EndpointError/notFound(_:)`` if it does not exist.
     func channel(name: String) async throws(EndpointError) -> ChannelInfo
 
     /// The consumers of a vhost, or of all that the user may see.
@@ -44,7 +44,7 @@ package protocol Inspecting: Sendable {
     func vhosts() async throws(EndpointError) -> [VhostInfo]
 
     /// The policies of a vhost, or of all that the user may see, by vhost and name.
-    /// - Throws: ``EndpointError/notFound(_:)`` where the vhost does not exist.
+    /// - Throws: ``EndpointError/notFound(_:)`` if the vhost does not exist.
     func policies(vhost: String?) async throws(EndpointError) -> [PolicyInfo]
 
     /// The operator policies of a vhost, or of all that the user may see; empty if the endpoint has none.
@@ -59,16 +59,16 @@ package protocol Inspecting: Sendable {
     /// The counts of every queue that the user may see, from the management API. ``QueueCounting`` is cheaper where it works.
     func queueCounts() async throws(EndpointError) -> [QueueCounts.Entry]
 
-    /// The queues that hold messages, each only with its name, its number of messages and their bytes. It complements
-    /// ``everyQueue(vhost:)`` in a tenth of the bytes of the whole statistics.
+    /// The queues that hold messages, each with only its name, its message count and their size. It complements
+    /// ``everyQueue(vhost:)``, and the reply is a tenth of the size of the full statistics.
     func queueContents(vhost: String?) async throws(EndpointError) -> [QueueInfo]
 }
 
 extension Inspecting {
-    /// Empty: for endpoints without operator policies.
+    /// Returns none. This is the default for endpoints without operator policies.
     package func operatorPolicies(vhost: String?) async throws(EndpointError) -> [PolicyInfo] { [] }
 
-    /// Reads page by page: for endpoints without a cheaper way.
+    /// Reads page by page. This is the default for endpoints without a cheaper way.
     package func everyQueue(vhost: String?) async throws(EndpointError) -> [QueueInfo] {
         try await everyQueue(vhost: vhost, withStatistics: false)
     }
@@ -86,12 +86,12 @@ extension Inspecting {
         }
     }
 
-    /// For endpoints that cannot leave fields out.
+    /// Reads whole queues. This is the default for endpoints that cannot leave fields out.
     package func queueOutlines() async throws(EndpointError) -> [QueueOutline] {
         try await everyQueue(vhost: nil).map(QueueOutline.init)
     }
 
-    /// For endpoints that cannot leave fields out.
+    /// Reads whole queues. This is the default for endpoints that cannot leave fields out.
     package func queueCounts() async throws(EndpointError) -> [QueueCounts.Entry] { try await queueCountsByPage() }
 
     /// The counts of all queues from their pages, of which only one is in memory at a time.
@@ -103,7 +103,7 @@ extension Inspecting {
         }
     }
 
-    /// For endpoints whose list of every queue has the statistics.
+    /// Filters the list of every queue. This is the default for endpoints that include the statistics in that list.
     package func queueContents(vhost: String?) async throws(EndpointError) -> [QueueInfo] {
         try await everyQueue(vhost: vhost).filter { $0.messages ?? 0 > 0 }
     }
@@ -119,9 +119,9 @@ extension Inspecting {
         try await everyPage(in: vhost, exchanges)
     }
 
-    /// One queue as the list has it. Unlike ``queue(vhost:name:)``, this finds a name that no URL can address, and
-    /// works without statistics, which are seconds late.
-    /// - Throws: ``EndpointError/notFound(_:)`` where there is none.
+    /// Finds one queue in the list of queues. Unlike ``queue(vhost:name:)``, this works for a name that no URL can
+    /// address, and can skip the statistics, which lag by seconds.
+    /// - Throws: ``EndpointError/notFound(_:)`` if it does not exist.
     package func listedQueue(_ id: QueueID, withStatistics: Bool) async throws(EndpointError) -> QueueInfo {
         var request = QueuePageRequest(
             pageSize: EndpointCapabilities.largestPage, nameFilter: id.name, vhost: id.vhost,
@@ -130,14 +130,15 @@ extension Inspecting {
             let page = try await queues(request)
             let found = page.items.first { $0.id == id }
             if let found { return found }
-            guard page.page == request.page, !page.items.isEmpty, request.page * request.pageSize < page.filteredCount
-            else { throw .notFound("queue '\(id.name)' in vhost '\(id.vhost)'") }
+            let hasNextPage =
+                page.page == request.page && !page.items.isEmpty && request.page * request.pageSize < page.filteredCount
+            guard hasNextPage else { throw .notFound("queue '\(id.name)' in vhost '\(id.vhost)'") }
             request.page += 1
         }
     }
 
-    /// Checks a classic queue before its deletion: the broker's own `if-empty` counts only ready messages. Without statistics, the
-    /// total of a classic queue is exact.
+    /// Checks that a classic queue is empty before it is deleted. The broker's own `if-empty` counts only ready
+    /// messages. In a list without statistics, the total of a classic queue is exact.
     /// - Throws: ``EndpointError/notBegun(_:reason:)`` if it has ready or unacknowledged messages.
     package func requireNoMessages(in id: QueueID) async throws(EndpointError) {
         let queue = try await listedQueue(id, withStatistics: false)

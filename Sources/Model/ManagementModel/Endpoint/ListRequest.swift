@@ -1,5 +1,5 @@
 /// Which exchanges, connections or channels to list, and which page of them. Queues have their own
-/// ``QueuePageRequest``: there can be so many that the broker must sort them.
+/// ``QueuePageRequest``, because there can be so many that the broker must sort them.
 package struct ListRequest: Hashable, Sendable {
     /// The page, from 1.
     package var page: Int
@@ -10,7 +10,7 @@ package struct ListRequest: Hashable, Sendable {
     /// Only this vhost; `nil` means all that the user may see.
     package var vhost: String?
 
-    /// A request, by default for the first 500. Page and size are brought into their ranges.
+    /// Creates a request, by default for the first 500 items. The page and its size are clamped to their ranges.
     package init(
         page: Int = 1, pageSize: Int = EndpointCapabilities.largestPage, nameFilter: String = "",
         vhost: String? = nil

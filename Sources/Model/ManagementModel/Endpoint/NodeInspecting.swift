@@ -1,20 +1,20 @@
-/// An endpoint in the process of its node. Health checks and metrics are about this one node, not about its cluster.
+/// An endpoint that runs in the same process as its node. Health checks and metrics cover only this node, not its
+/// cluster.
 ///
 /// Every call throws ``EndpointError/unreachable(_:reason:)`` if the node has stopped.
 package protocol NodeInspecting: Sendable {
-    /// Whether the node takes clients.
+    /// Whether the node accepts clients.
     func condition() async throws(EndpointError) -> NodeCondition
 
     /// The node's figures. Those of its queues and of its clients are read only if they are asked for.
     func figures(ofQueues: Bool, ofClients: Bool) async throws(EndpointError) -> NodeFigures
 }
 
-/// Whether a node takes clients.
+/// Whether a node accepts clients.
 package struct NodeCondition: Hashable, Sendable {
     package var name: String
     /// False while a member of a cluster has no majority or has not caught up, and after a failure of the disk.
     package var isServing: Bool
-    /// Whether it has as many connections as it may have.
     package var isAtConnectionLimit: Bool
 
     package init(name: String, isServing: Bool, isAtConnectionLimit: Bool) {
@@ -27,9 +27,8 @@ package struct NodeCondition: Hashable, Sendable {
 /// The figures of one node. Each queue and each client counts on one node only, so the sum over all nodes is that of the
 /// cluster.
 package struct NodeFigures: Sendable {
-    /// The figures of a queue: a small part of its ``QueueInfo``, and much quicker to make.
+    /// The figures of a queue: a small part of its ``QueueInfo``, and much faster to collect.
     package struct Queue: Sendable {
-        /// Its identity.
         package var id: QueueID
         /// Messages that wait for a consumer.
         package var ready = 0
@@ -51,7 +50,7 @@ package struct NodeFigures: Sendable {
         package init(_ id: QueueID) { self.id = id }
     }
 
-    /// Names, versions, and the message counts and totals of the node's own clients. Without totals of queues.
+    /// Names, versions, and the message counts and totals of the node's own clients. It has no queue totals.
     package var overview: Overview
     /// Memory, disk and alarms.
     package var node: NodeInfo
@@ -59,7 +58,7 @@ package struct NodeFigures: Sendable {
     package var connectionsOpened = 0
     /// Channels that clients have opened since the node started.
     package var channelsOpened = 0
-    /// Declarations of queues that the node has received since it started, also of queues that exist.
+    /// The queue declarations that the node has received since it started, including those of existing queues.
     package var queuesDeclared = 0
     /// Queues that were created since the node started.
     package var queuesCreated = 0
@@ -73,7 +72,7 @@ package struct NodeFigures: Sendable {
     package var routed = 0
     /// The queues that live on the node, or that it leads.
     package var queues: [Queue] = []
-    /// Its members of quorum queues, followers too.
+    /// The node's members of quorum queues, including followers.
     package var replicas: [(queue: QueueID, status: ReplicaStatus)] = []
     /// Its client connections.
     package var connections: [ConnectionInfo] = []

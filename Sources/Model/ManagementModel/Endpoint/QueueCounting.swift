@@ -1,7 +1,7 @@
-/// An endpoint that gives the message counts of all queues at once, for less than a sorted page of them costs.
+/// An endpoint that reports the message counts of all queues at once, at less cost than one sorted page of queues.
 package protocol QueueCounting: Sendable {
     /// The counts of the queues of a vhost, or of all that the user may see. Nil if this broker has no cheaper way
-    /// than ``Inspecting/queues(_:)``. A node that does not answer is no error: see ``QueueCounts/missing``.
+    /// than ``Inspecting/queues(_:)``. An unresponsive node is not an error: see ``QueueCounts/missing``.
     func census(vhost: String?) async throws(EndpointError) -> QueueCounts?
 }
 
@@ -18,7 +18,8 @@ package struct QueueCounts: Hashable, Sendable {
         package var ready: Int?
         /// Messages delivered and not yet acknowledged, in the same range.
         package var unacknowledged: Int?
-        /// These and the messages that a quorum queue delays or keeps as dead letters, in the same range.
+        /// Ready and unacknowledged messages, plus those that a quorum queue delays or keeps as dead letters, in the
+        /// same range.
         package var total: Int?
         /// Consumers attached, in the same range.
         package var consumers: Int?
@@ -50,11 +51,11 @@ package struct QueueCounts: Hashable, Sendable {
         case management(reason: String)
     }
 
-    /// A node that gives no metrics. Its queues have the counts of the management API.
+    /// A node whose metrics could not be read. The counts of its queues come from the management API.
     package struct Missing: Hashable, Sendable {
         /// The node's name; its address if the name is not known.
         package var node: String
-        /// Why, for a person.
+        /// The reason, for display.
         package var reason: String
 
         package init(node: String, reason: String) {
@@ -63,23 +64,22 @@ package struct QueueCounts: Hashable, Sendable {
         }
     }
 
-    /// The most queues in a census.
+    /// The maximum number of queues in a census.
     package static let maxSize = 1_000_000
     /// A larger count is taken as not provided, so that the sum over all queues cannot overflow.
     package static let maxCount = 1 << 40
-    /// How often the queues of missing nodes are listed by the management API: their counts may be that much older.
+    /// How often the management API is asked for the queues of missing nodes. Their counts may be this much older.
     package static let missingNodesInterval: Duration = .seconds(30)
 
     /// Each queue once.
     package var entries: [Entry]
     /// Where the counts come from.
     package var source: Source
-    /// The nodes that were asked in vain, by name.
+    /// The nodes whose metrics could not be read, sorted by name.
     package var missing: [Missing]
     /// The time that the slowest successful answer took: a measure of the cost for the broker.
     package var replyTime: Duration
 
-    /// A census.
     package init(entries: [Entry], source: Source, missing: [Missing] = [], replyTime: Duration = .zero) {
         self.entries = entries
         self.source = source

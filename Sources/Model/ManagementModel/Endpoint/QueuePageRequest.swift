@@ -12,15 +12,15 @@ package struct QueuePageRequest: Hashable, Sendable {
     package var nameFilter: String
     /// Whether the filter is a regular expression.
     package var usesRegex: Bool
-    /// Whether the expression matches the bytes of a name, as in RabbitMQ's HTTP API, instead of its letters.
+    /// Whether the expression matches the bytes of a name, as in RabbitMQ's HTTP API, instead of its characters.
     package var matchesBytes = false
     /// Only this vhost; `nil` means all that the user may see.
     package var vhost: String?
     /// False asks for names, states and depths only, where the endpoint can do so.
     package var withStatistics: Bool
 
-    /// A request, by default for the first 100 queues in the broker's own order.
-    /// Page and size are brought into their ranges.
+    /// Creates a request, by default for the first 100 queues in the broker's own order. The page and its size are
+    /// clamped to their ranges.
     package init(
         page: Int = 1, pageSize: Int = 100, sort: QueueSortField? = nil, descending: Bool = false,
         nameFilter: String = "", usesRegex: Bool = false, vhost: String? = nil, withStatistics: Bool = true
@@ -37,7 +37,7 @@ package struct QueuePageRequest: Hashable, Sendable {
 }
 
 extension QueuePageRequest {
-    /// The largest first page of the queues with the most ready messages. Without a vhost, those of all.
+    /// Requests as many queues as fit on a page, those with the most ready messages first. Nil stands for all vhosts.
     package static func fullest(in vhost: String? = nil) -> QueuePageRequest {
         QueuePageRequest(
             pageSize: EndpointCapabilities.largestPage, sort: .messagesReady, descending: true, vhost: vhost)

@@ -1,5 +1,5 @@
-/// All that filtering and sorting need of a queue. It is a tenth of a ``QueueInfo`` in size, so that an endpoint can
-/// choose a page among very many queues and describe only those on the page.
+/// The parts of a queue that filtering and sorting need. It is a tenth of a ``QueueInfo`` in size, so that an endpoint
+/// can choose a page among very many queues and describe only those on the page.
 @usableFromInline package struct QueueSortKey: Hashable, Sendable {
     package let id: QueueID
     private let number: Double?
@@ -10,7 +10,7 @@
         self.init(queue.id, number: field?.number(of: queue), text: field?.text(of: queue))
     }
 
-    /// The key of a queue whose field is this number or this text; neither if the field is not provided.
+    /// Creates a key from the value of the sort field. Pass neither a number nor a text if the field is not provided.
     package init(_ id: QueueID, number: Double? = nil, text: String? = nil) {
         self.id = id
         self.number = number

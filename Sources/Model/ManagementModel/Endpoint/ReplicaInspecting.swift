@@ -1,6 +1,6 @@
 /// An endpoint that shows and changes the replicas of quorum queues.
 ///
-/// Every call throws an ``EndpointError``: ``EndpointError/notFound(_:)`` where there is no such queue or node, and
+/// Every call throws an ``EndpointError``: ``EndpointError/notFound(_:)`` if there is no such queue or node, and
 /// ``EndpointError/refused(_:reason:)`` with the broker's reason.
 package protocol ReplicaInspecting: Sendable {
     /// The members of a quorum queue's group, in the order of the nodes.

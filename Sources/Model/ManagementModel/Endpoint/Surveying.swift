@@ -1,10 +1,11 @@
-/// What RabbitMQ tells a diagnosis besides its lists.
+/// An endpoint that provides what a diagnosis needs besides the usual lists.
 package protocol Surveying: Sendable {
     /// One queue with its consumers, and the broker's samples of its last ten minutes.
     /// - Throws: ``EndpointError/notFound(_:)`` if there is no such queue.
     func queueWithPast(_ id: QueueID) async throws(EndpointError) -> (queue: QueueInfo, past: KeptCounters)
 
-    /// The same for several queues in one request, but without their consumers and owners. The result may lack any of them.
+    /// Like ``queueWithPast(_:)`` for several queues in one request, but without their consumers and owners. Any queue
+    /// may be missing from the result.
     func queuesWithPast(_ ids: [QueueID]) async throws(EndpointError) -> [(queue: QueueInfo, past: KeptCounters)]
 
     /// The samples of a channel's last ten minutes.
@@ -17,16 +18,17 @@ package protocol Surveying: Sendable {
     /// The samples of a node's memory, free disk space and file descriptors. Those from before its start are 0.
     func past(ofNode name: String) async throws(EndpointError) -> KeptCounters
 
-    /// Nil without the node's Prometheus metrics, and before RabbitMQ 4.3.
+    /// The size of a node's write-ahead log; nil without the node's Prometheus metrics, and before RabbitMQ 4.3.
     func writeAheadLog(ofNode name: String) async -> WriteAheadLog?
 
-    /// It is costly for a node with many connections or queues.
+    /// What a node uses its memory for. This request is expensive on a node with many connections or queues.
     func memoryBreakdown(ofNode name: String) async throws(EndpointError) -> MemoryBreakdown
 
     /// The certificates of the answering node that expire within some days, or have expired; nil if the broker cannot tell.
     func certificates(expiringWithinDays days: Int) async throws(EndpointError) -> [ExpiringCertificate]?
 
-    /// For each running node and each protocol; nil if the broker does not count them, or the user may not know.
+    /// The refused logins of each running node and protocol; nil if the broker does not count them, or the user may not
+    /// read them.
     func refusedLogins() async throws(EndpointError) -> [RefusedLogins]?
 
     /// The connections that a user has now, each with only its name, vhost, user and node. Unlike the list of connections,
@@ -37,7 +39,8 @@ package protocol Surveying: Sendable {
     /// - Throws: ``EndpointError/notFound(_:)`` if it is closed.
     func channelCount(ofConnection name: String) async throws(EndpointError) -> Int?
 
-    /// The nodes that have an alarm, each with only that. The tag `management` is enough, which may not list the nodes.
+    /// The nodes that have an alarm, with no other figures. This needs only the `management` tag, which is not enough
+    /// to list the nodes.
     func alarmedNodes() async throws(EndpointError) -> [NodeInfo]
 
     func userLimits() async throws(EndpointError) -> [LimitInfo]
@@ -49,11 +52,11 @@ package protocol Surveying: Sendable {
     func streamPublishers() async throws(EndpointError) -> [StreamPublisher]?
 }
 
-/// The counters and message counts that a broker has kept of one object, at equal distances.
+/// The counters and message counts that a broker has recorded for one object, at regular intervals.
 package struct KeptCounters: Hashable, Sendable, Codable {
     /// Seconds between two samples.
     package static let step = 10
-    /// Seconds that are asked for. RabbitMQ keeps finer samples than a minute for this long.
+    /// How many seconds of samples are requested. For this long, RabbitMQ keeps more than one sample per minute.
     package static let span = 600
 
     /// The samples of each figure by its name in the HTTP API, the newest first. Those of one moment have the same index.

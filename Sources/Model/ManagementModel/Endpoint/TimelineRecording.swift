@@ -2,20 +2,19 @@
 /// failover: Warren's own cluster.
 package protocol TimelineRecording: Sendable {
     /// Chooses the queues whose confirms are recorded, at most ``ClusterTimeline/watchedMax``. This replaces the
-    /// previous choice. Throws an ``EndpointError``.
+    /// previous choice.
     func watch(_ queues: [QueueID]) async throws(EndpointError)
 
-    /// The events and confirms of the last `seconds`, at most ``ClusterTimeline/secondsMax``. Throws an
-    /// ``EndpointError``.
+    /// The events and confirms of the last `seconds`, at most ``ClusterTimeline/secondsMax``.
     func timeline(seconds: Int) async throws(EndpointError) -> ClusterTimeline
 }
 
 /// The events of a cluster and the confirms of watched queues: the answer to `GET /api/warren/timeline`. Times are
 /// milliseconds on one clock of the cluster, which only goes forward.
 package struct ClusterTimeline: Hashable, Sendable, Codable {
-    /// Most queues that are watched.
+    /// The maximum number of watched queues.
     package static let watchedMax = 10
-    /// How far back it goes, seconds.
+    /// How far back a timeline goes, in seconds.
     package static let secondsMax = 30
     /// Width of a bucket, milliseconds.
     package static let bucketMilliseconds = 10
@@ -33,7 +32,6 @@ package struct ClusterTimeline: Hashable, Sendable, Codable {
     /// Counts of Warren's own publishers and consumers; nil where none run.
     package var clients: Clients?
 
-    /// A timeline of this moment.
     package init(
         now: Double, wallClock: Double, nodes: [Node] = [], queues: [Queue] = [], events: [Event] = [],
         clients: Clients? = nil
@@ -74,10 +72,9 @@ package struct ClusterTimeline: Hashable, Sendable, Codable {
         package var start: Double
         /// Publishes confirmed to clients in each bucket of 10 ms, whichever node they publish through.
         package var confirms: [Int]
-        /// For a polled queue without a leader, when it was last seen to have none: it may have one by now. Otherwise nil.
+        /// For a polled queue, when it was last seen without a leader. It may have one by now. Nil for any other queue.
         package var leaderlessAt: Double?
 
-        /// A queue with these confirms.
         package init(
             vhost: String, name: String, type: QueueType, leader: String? = nil, members: [String] = [],
             online: [String] = [], start: Double = 0, confirms: [Int] = []
@@ -127,8 +124,8 @@ package struct ClusterTimeline: Hashable, Sendable, Codable {
             /// A mirrored queue continues without a synchronised mirror that is down. Its publishes had waited for that
             /// mirror.
             case mirrorLost = "mirror_lost"
-            /// A console has found something in a state, or has lost sight of it. Without `notBefore`, it is not known since
-            /// when it has been so. Without a node, the console has lost sight of the whole cluster.
+            /// A console has observed a state, or can no longer observe it. If `notBefore` is nil, it is unknown when
+            /// the state began. If there is no node, the console has lost contact with the whole cluster.
             case observed
             /// A node has become a member of the cluster, or is no longer one.
             case joined, removed
@@ -151,16 +148,15 @@ package struct ClusterTimeline: Hashable, Sendable, Codable {
         package var queue: String?
         /// The term, where it is about a leader.
         package var term: Int?
-        /// The state of the node after it, as a console has judged it.
+        /// The state of the node after the event, as a console has judged it.
         package var state: NodeState?
-        /// The fault that it is: one that was injected, or a link that a console has found cut or healed.
+        /// The fault behind the event: one that was injected, or a link that a console has found cut or healed.
         package var fault: Fault?
         /// Whether a user caused it on purpose.
         package var isInjected: Bool
-        /// The rest in words, such as "37 publishes wait"; may be empty.
+        /// Further details, such as "37 publishes wait"; may be empty.
         package var text: String
 
-        /// An event at a time.
         package init(
             at: Double, notBefore: Double? = nil, kind: Kind, node: String, vhost: String? = nil, queue: String? = nil,
             term: Int? = nil, state: NodeState? = nil, fault: Fault? = nil, isInjected: Bool = false,
@@ -195,7 +191,6 @@ package struct ClusterTimeline: Hashable, Sendable, Codable {
         /// Messages received more than once without being marked as redelivered.
         package var duplicated: Int
 
-        /// Totals of these counts.
         package init(confirmed: Int, lost: Int, duplicated: Int) {
             self.confirmed = confirmed
             self.lost = lost

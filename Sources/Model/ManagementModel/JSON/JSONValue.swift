@@ -11,23 +11,20 @@ package enum JSONValue: Hashable, Sendable {
     case integer(Int)
     /// Every other number.
     case number(Double)
-    /// A text.
     case string(String)
-    /// A list of values.
     case array([JSONValue])
     /// An object. Its order carries no meaning; print it by sorted name.
     case object([String: JSONValue])
 
-    /// The text, when this is one.
+    /// The text if this is a string, otherwise nil.
     package var stringValue: String? {
         if case .string(let text) = self { text } else { nil }
     }
 
-    /// The whole number, when this is one.
+    /// The number if this is an integer, otherwise nil.
     package var integerValue: Int? {
         if case .integer(let value) = self { value } else { nil }
     }
-
 }
 
 extension JSONValue: Codable {
@@ -71,13 +68,9 @@ extension JSONValue: Codable {
 extension JSONValue: ExpressibleByStringLiteral, ExpressibleByIntegerLiteral, ExpressibleByBooleanLiteral,
     ExpressibleByFloatLiteral, ExpressibleByArrayLiteral, ExpressibleByDictionaryLiteral
 {
-    /// A text.
     package init(stringLiteral value: String) { self = .string(value) }
-    /// A whole number.
     package init(integerLiteral value: Int) { self = .integer(value) }
-    /// A truth value.
     package init(booleanLiteral value: Bool) { self = .bool(value) }
-    /// A number that is no integer.
     package init(floatLiteral value: Double) { self = .number(value) }
     package init(arrayLiteral elements: JSONValue...) { self = .array(elements) }
     /// An object; if a field appears twice, the last one counts.
@@ -87,8 +80,8 @@ extension JSONValue: ExpressibleByStringLiteral, ExpressibleByIntegerLiteral, Ex
 }
 
 extension JSONValue: CustomStringConvertible {
-    /// Compact text for a person, objects by sorted name. Texts have no quotes; the caller must replace control
-    /// characters.
+    /// Compact text for display. The fields of an object are sorted by name, and strings have no quotes. The caller
+    /// must replace control characters.
     package var description: String {
         switch self {
         case .null: "null"

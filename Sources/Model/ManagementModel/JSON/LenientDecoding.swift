@@ -25,8 +25,8 @@ extension KeyedDecodingContainer {
         return text?.isEmpty == true ? nil : text
     }
 
-    /// The text under `key`, unless it is one of Erlang's words for nothing. Not for a name that a client chooses: a
-    /// queue or a tag may be called "undefined".
+    /// The text under `key`, unless it is one of Erlang's placeholders for a missing value. Do not use this for a name
+    /// that a client chooses, because a queue or a tag may be called "undefined".
     func word(_ key: Key) -> String? {
         text(key).flatMap { ["undefined", "unknown", "none"].contains($0) ? nil : $0 }
     }

@@ -7,14 +7,13 @@ package struct Measured: Hashable, Sendable {
     /// Change per second as the broker reports it; `nil` where it reports none (RabbitMQ with `rates_mode = none`).
     package var rate: Double?
 
-    /// A measurement.
     package init(_ value: Int, rate: Double? = nil) {
         self.value = value
         self.rate = rate
     }
 
-    /// Adds two measurements; a missing one adds nothing. The sum has a rate only if both have one: the rate of one
-    /// part would be taken for the whole. A count of 0 needs no rate.
+    /// Adds two measurements, ignoring a missing one. The sum has a rate only if both parts have one, because the rate
+    /// of one part would be mistaken for the whole. A count of 0 needs no rate.
     package static func sum(_ one: Measured?, _ other: Measured?) -> Measured? {
         guard let one, let other else { return one ?? other }
         let parts = [one, other].filter { $0.rate != nil || $0.value != 0 }
@@ -31,7 +30,6 @@ package struct RateDetails: Hashable, Sendable, Codable {
     /// Change per second.
     package var rate: Double?
 
-    /// A change per second.
     package init(rate: Double?) { self.rate = rate }
 }
 

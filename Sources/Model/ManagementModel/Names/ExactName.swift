@@ -11,7 +11,7 @@ package struct ExactName: Hashable, Comparable, Sendable, ExpressibleByStringLit
     /// Wraps a property.
     package init(wrappedValue: String) { self.wrappedValue = wrappedValue }
 
-    /// A name that stands in the code.
+    /// Creates a name from a literal.
     package init(stringLiteral text: String) { wrappedValue = text }
 
     /// Whether the bytes are the same.
@@ -22,11 +22,12 @@ package struct ExactName: Hashable, Comparable, Sendable, ExpressibleByStringLit
         return left.withUTF8 { left in right.withUTF8 { left.count == $0.count && left.elementsEqual($0) } }
     }
 
-    /// In the order of strings. The bytes decide between two names that look alike.
+    /// Orders names as strings. If two names are equal as strings, their bytes decide.
     package static func < (left: ExactName, right: ExactName) -> Bool {
         let left = left.wrappedValue
         let right = right.wrappedValue
-        return left < right || left == right && left.utf8.lexicographicallyPrecedes(right.utf8)
+        if left < right { return true }
+        return left == right && left.utf8.lexicographicallyPrecedes(right.utf8)
     }
 
     package func hash(into hasher: inout Hasher) {
@@ -51,6 +52,6 @@ extension Sequence<String> {
     /// Whether one of the names has the same bytes.
     package func contains(name: String) -> Bool { contains { $0.exact == name.exact } }
 
-    /// The names in order, each once.
+    /// The names sorted, without duplicates.
     package var distinctNames: [String] { Set(map(\.exact)).sorted().map(\.wrappedValue) }
 }

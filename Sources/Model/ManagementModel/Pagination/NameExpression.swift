@@ -5,8 +5,8 @@ import WarrenPattern
 package struct NameExpression: Sendable {
     private let pattern: Pattern
 
-    /// An expression for the bytes of names, as RabbitMQ reads it, or else for their letters.
-    /// - Throws: ``EndpointError/refused(_:reason:)`` if the text is no regular expression.
+    /// Compiles an expression. With `matchesBytes` it matches bytes, as RabbitMQ does. Otherwise it matches characters.
+    /// - Throws: ``EndpointError/refused(_:reason:)`` if the text is not a regular expression.
     package init(_ text: String, matchesBytes: Bool = true) throws(EndpointError) {
         do throws(Pattern.Invalid) {
             pattern = try Pattern(text, matchesBytes ? [.ignoresCase] : [.ignoresCase, .unicode])

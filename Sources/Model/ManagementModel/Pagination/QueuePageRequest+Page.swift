@@ -9,7 +9,7 @@ extension QueuePageRequest {
         return chosen.replacingItems(by: chosen.items.map { queues[$0] })
     }
 
-    /// The same for a list of keys: the page holds their positions in the list. O(n + pageSize log pageSize) on average.
+    /// Like ``page(of:)``, but returns positions in a list of keys. O(n + pageSize log pageSize) on average.
     package func positions(among keys: [QueueSortKey]) throws(EndpointError) -> Page<Int> {
         let inVhost = keys.indices.filter { vhost == nil || keys[$0].id.vhost.exact == vhost.exact }
         var matching = try filtered(inVhost) { keys[$0].id.name }
@@ -33,12 +33,16 @@ extension QueuePageRequest {
 }
 
 extension [Int] {
+    /// Partitioning makes no progress among equal elements, so the number of rounds is limited.
+    private static var maxPartitionRounds: Int { 64 }
+    /// Partitioning stops when the part that is left to sort is at most this many times the wanted range.
+    private static var sortedPartFactor: Int { 4 }
+
     /// Puts into a range the elements that a whole sort would put there, in their order (quickselect).
     fileprivate mutating func sort(only wanted: Range<Int>, by isBefore: (Int, Int) -> Bool) {
         guard !wanted.isEmpty else { return }
         var part = indices
-        // Limited, because a split makes no progress among equal elements.
-        for _ in 0..<64 where part.count > 4 * wanted.count {
+        for _ in 0..<Self.maxPartitionRounds where part.count > Self.sortedPartFactor * wanted.count {
             let pivot = self[.random(in: part)]
             let split = self[part].partition { !isBefore($0, pivot) }
             if split <= wanted.lowerBound {

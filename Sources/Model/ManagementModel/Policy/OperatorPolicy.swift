@@ -1,6 +1,6 @@
 /// How an operator policy limits a queue's own policy (RabbitMQ, "Policies": operator policies).
 package enum OperatorPolicy {
-    /// Whether the operator's value of a setting holds. A value is nil if it is missing or no whole number.
+    /// Whether the operator policy's value of a setting wins. Pass nil for a value that is missing or not an integer.
     package static func overrides(_ setting: String, own: Int?, with limit: Int?) -> Bool {
         // A negative number means no limit.
         guard let own, own >= 0, let limit else { return true }
@@ -12,7 +12,7 @@ package enum OperatorPolicy {
     }
 
     static func merge(_ limits: [String: JSONValue], into own: [String: JSONValue]) -> [String: JSONValue] {
-        let holding = limits.filter { overrides($0.key, own: own[$0.key]?.integerValue, with: $0.value.integerValue) }
-        return own.merging(holding) { $1 }
+        let winning = limits.filter { overrides($0.key, own: own[$0.key]?.integerValue, with: $0.value.integerValue) }
+        return own.merging(winning) { $1 }
     }
 }

@@ -10,7 +10,7 @@ package final class PolicyIndex {
         let isOperator: Bool
     }
 
-    /// By vhost, without operator policies.
+    /// The policies of each vhost, without operator policies.
     package let ordinary: [ExactName: [PolicyInfo]]
     /// The highest priority in each vhost, without operator policies.
     package let topPriority: [ExactName: Int]
@@ -21,7 +21,7 @@ package final class PolicyIndex {
     private var rankings: [Group: PolicyRanking<PolicyInfo>] = [:]
     private var budget = Pattern.Budget()
 
-    /// Takes policies and operator policies.
+    /// Creates an index of a list that has both policies and operator policies.
     package init(_ policies: [PolicyInfo], on broker: EndpointCapabilities) {
         ordinary = Dictionary(grouping: policies.filter { !$0.isOperator }, by: \.vhost.exact)
         byName = Dictionary(policies.filter { !$0.isOperator }.map { ($0.id, $0) }) { $1 }
@@ -59,7 +59,7 @@ package final class PolicyIndex {
         queue.effectivePolicyDefinition ?? definition(of: queue, whosePolicyIs: queue.policy)
     }
 
-    /// The same, as if each operator policy that was left out applied to the queue too.
+    /// Like ``definition(of:)``, but assumes that every operator policy that was left out applies to the queue too.
     package func strictestDefinition(of queue: QueueInfo) -> [String: JSONValue] {
         let known = definition(of: queue)
         guard queue.effectivePolicyDefinition == nil else { return known }

@@ -37,7 +37,8 @@ package struct PolicyRanking<Value> {
     /// The winner first.
     private var entries: [Entry] = []
 
-    /// With `skipsByPrefix`, a name that lacks the letters behind a pattern's `^` is not matched and costs no steps.
+    /// With `skipsByPrefix`, a name that lacks the literal prefix after a pattern's `^` is skipped without any
+    /// matching.
     package init(_ table: PolicyTable, skipsByPrefix: Bool = false) {
         self.table = table
         self.skipsByPrefix = skipsByPrefix
@@ -49,26 +50,28 @@ package struct PolicyRanking<Value> {
     /// The policy with exactly this name.
     package subscript(name: String) -> Value? { entries.first { $0.rank.name.exact == name.exact }?.value }
 
-    /// Adds a policy with a new name. Returns why its pattern cannot be read, or nil.
+    /// Adds a policy whose name is not in the ranking yet. Returns the error if its pattern is invalid.
     @discardableResult
     package mutating func insert(_ value: Value, as policy: PolicyInfo) -> Pattern.Invalid? {
         let entry = Entry(
             value: value, rank: PolicyRank(name: policy.name, priority: policy.priority),
             pattern: Result { () throws(Pattern.Invalid) in try Pattern(policy.pattern) },
             prefix: skipsByPrefix ? Self.prefix(of: policy.pattern) : [],
-            subjects: PolicySubject.allCases.filter {
-                policy.targets($0.queueType)
-                    && $0.queueType.map { policy.settings(lackedBy: $0, in: table).isEmpty } != false
+            subjects: PolicySubject.allCases.filter { subject in
+                guard policy.targets(subject.queueType) else { return false }
+                guard let type = subject.queueType else { return true }
+                return policy.settings(lackedBy: type, in: table).isEmpty
             })
         entries.insert(entry, at: entries.lastIndex { $0.rank <= entry.rank }.map { $0 + 1 } ?? 0)
         guard case .failure(let error) = entry.pattern else { return nil }
         return error
     }
 
-    /// Does nothing if no policy has this name.
+    /// Removes the policy with this name, if there is one.
     package mutating func remove(_ name: String) { entries.removeAll { $0.rank.name.exact == name.exact } }
 
-    /// The policy for an object, and the policies above it whose patterns gave no answer. RabbitMQ passes those over too.
+    /// The policy for an object, and any higher-ranked policies whose patterns could not be evaluated. RabbitMQ skips
+    /// those too.
     package func choose(
         for name: String, _ subject: PolicySubject, budget: inout Pattern.Budget
     ) -> (winner: Value?, undecided: [(policy: Value, cause: any Error)]) {
@@ -83,11 +86,13 @@ package struct PolicyRanking<Value> {
         return (nil, undecided)
     }
 
-    /// The letters and digits behind `^`, without the last one, which a repetition may follow.
+    /// The literal characters after `^`. The last one is left out, because a quantifier may follow it.
     private static func prefix(of pattern: String) -> [UInt8] {
         guard pattern.hasPrefix("^"), !pattern.contains("|") else { return [] }
-        return Array(
-            pattern.dropFirst().prefix { $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0)) }.utf8
-                .dropLast())
+        func isLiteral(_ character: Character) -> Bool {
+            guard character.isASCII else { return false }
+            return character.isLetter || character.isNumber || "-_".contains(character)
+        }
+        return Array(pattern.dropFirst().prefix(while: isLiteral).utf8.dropLast())
     }
 }

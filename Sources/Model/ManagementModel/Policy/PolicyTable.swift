@@ -15,7 +15,7 @@ package enum PolicyTable: Sendable {
         types(with: setting)?.contains(type) == false
     }
 
-    /// Nil if every type has the setting.
+    /// The queue types that support a setting; nil if all do.
     private func types(with setting: String) -> [QueueType]? {
         switch setting {
         case "ha-mode", "ha-params", "ha-sync-mode", "ha-promote-on-failure", "ha-promote-on-shutdown", "queue-mode",
@@ -53,13 +53,13 @@ package enum PolicySubject: CaseIterable, Sendable {
 }
 
 extension PolicyInfo {
-    /// Whether `apply-to` names queues of a type, or with nil exchanges.
+    /// Whether `apply-to` includes queues of a type. Pass nil to ask about exchanges.
     package func targets(_ queueType: QueueType?) -> Bool {
         guard let queueType else { return ["all", "exchanges"].contains(appliesTo) }
         return ["all", "queues", "\(queueType)_queues", "\(queueType)s"].contains(appliesTo)
     }
 
-    /// The settings that keep this policy from queues of a type, by name.
+    /// The settings that prevent this policy from applying to queues of a type, sorted by name.
     package func settings(lackedBy queueType: QueueType, in table: PolicyTable) -> [String] {
         definition.keys.filter { table.type(queueType, lacks: $0) }.sorted()
     }

@@ -1,4 +1,4 @@
-/// The settings that hold for a queue, from its arguments and its policies together (RabbitMQ, "Policies").
+/// The effective settings of a queue, from its arguments and its policies together (RabbitMQ, "Policies").
 ///
 /// A setting is named as in a policy: `max-length` stands for the argument `x-max-length` too.
 ///
@@ -13,7 +13,7 @@ package struct QueueRules: Hashable, Sendable {
     /// The delivery limit of a quorum queue that sets none (RabbitMQ 4, "Quorum Queues": poison message handling).
     private static let defaultDeliveryLimit = 20
 
-    /// Settings of which the smaller value holds.
+    /// The settings for which the smaller value wins.
     private static let limits: Set<String> = [
         "max-length", "max-length-bytes", "message-ttl", "expires", "delivery-limit",
     ]
@@ -21,8 +21,8 @@ package struct QueueRules: Hashable, Sendable {
     private let type: QueueType?
     private let arguments: [String: JSONValue]
     private let policy: [String: JSONValue]
-    /// False for a stream, whose limits are its retention and remove segments, not messages. Also false for the many
-    /// queues that have no settings, which saves the look-ups.
+    /// False for a stream, whose limits are its retention and remove segments, not messages. It is also false for the
+    /// many queues that have no settings, which saves the lookups.
     private let hasQueueSettings: Bool
 
     /// The rules of a queue, with the settings of its policies as the broker reports them.
@@ -35,26 +35,27 @@ package struct QueueRules: Hashable, Sendable {
         self.type = type
         self.arguments = arguments
         self.policy = policy
-        hasQueueSettings = type != "stream" && !(policy.isEmpty && arguments.keys.allSatisfy { $0 == "x-queue-type" })
+        let hasNoSettings = policy.isEmpty && arguments.keys.allSatisfy { $0 == "x-queue-type" }
+        hasQueueSettings = type != "stream" && !hasNoSettings
     }
 
-    /// Whose value of a setting holds; nil if the queue has none.
+    /// Where the effective value of a setting comes from; nil if the queue does not have the setting.
     package func source(of setting: String) -> Source? {
         guard let wanted = policy[setting] else { return arguments["x-" + setting] == nil ? nil : .argument }
         guard let declared = arguments["x-" + setting] else { return .policy }
-        // Only here the policy wins over the argument (RabbitMQ, `rabbit_quorum_queue`).
+        // This is the one setting for which the policy always wins over the argument (RabbitMQ, `rabbit_quorum_queue`).
         if setting == "overflow", type == .quorum { return .policy }
         guard Self.limits.contains(setting), let wanted = wanted.integerValue, wanted >= 0 else { return .argument }
         // A negative number means no limit.
         return declared.integerValue.map { (0...wanted).contains($0) } == true ? .argument : .policy
     }
 
-    /// The value of a setting that holds.
+    /// The effective value of a setting.
     package subscript(setting: String) -> JSONValue? {
         source(of: setting).flatMap { $0 == .policy ? policy[setting] : arguments["x-" + setting] }
     }
 
-    /// The most ready messages.
+    /// The maximum number of ready messages.
     package var maxLength: Int? { limit("max-length") }
     /// The largest size of the ready messages together, bytes.
     package var maxBytes: Int? { limit("max-length-bytes") }
@@ -62,11 +63,11 @@ package struct QueueRules: Hashable, Sendable {
     package var messageTTL: Int? { limit("message-ttl") }
     /// How long the queue may be unused, milliseconds.
     package var expires: Int? { limit("expires") }
-    /// Nil unless an argument or a policy names it.
+    /// The overflow behaviour; nil unless an argument or a policy sets it.
     package var overflow: String? { text("overflow") }
-    /// Empty for the default exchange.
+    /// The name of the dead-letter exchange, which is empty for the default exchange.
     package var deadLetterExchange: String? { text("dead-letter-exchange") }
-    /// Nil if a dead letter keeps its own routing key.
+    /// The routing key of dead letters; nil if they keep their own.
     package var deadLetterKey: String? { text("dead-letter-routing-key") }
 
     /// How often a message may be delivered; nil for no limit. Without a broker, only arguments and policies count.
@@ -77,9 +78,13 @@ package struct QueueRules: Hashable, Sendable {
 
     /// Whether the queue can be full.
     package var limitsLength: Bool { maxLength != nil || maxBytes != nil }
-    /// A quorum queue takes `reject-publish-dlx` for `drop-head`.
+    /// Whether the full queue rejects new messages. A quorum queue treats `reject-publish-dlx` as `drop-head`.
     package var refusesWhenFull: Bool {
-        overflow == "reject-publish" || overflow == "reject-publish-dlx" && type != .quorum
+        switch overflow {
+        case "reject-publish": true
+        case "reject-publish-dlx": type != .quorum
+        default: false
+        }
     }
     /// Whether a new message pushes the oldest one out of the full queue.
     package var dropsHead: Bool { limitsLength && !refusesWhenFull }

@@ -1,4 +1,4 @@
-/// What a client says of itself when it connects.
+/// How a client identifies itself when it connects.
 package struct ClientName: Hashable, Sendable {
     /// The name that the application gave to its connection.
     package var given: String?
@@ -21,7 +21,7 @@ package struct ClientName: Hashable, Sendable {
 }
 
 extension ConnectionInfo {
-    /// What the client says of itself.
+    /// How the client identifies itself.
     package var client: ClientName { ClientName(properties: clientProperties) }
 
     /// The client's address and port.

@@ -24,7 +24,7 @@ package struct ConnectionInfo: Hashable, Sendable, Codable {
     package var peerCertSubject: String?
     /// The distinguished name of the authority that signed the client's certificate.
     package var peerCertIssuer: String?
-    /// Begin and end of the client's certificate.
+    /// The validity period of the client's certificate.
     package var peerCertValidity: String?
     /// The client's address.
     package var peerHost: String?

@@ -54,8 +54,8 @@ extension ConsumerInfo {
     /// Whether the broker lists it as the single active consumer of its queue.
     package var isSingleActive: Bool { activityStatus == "single_active" }
 
-    /// The consumer as waiting, if its queue names another one as active. RabbitMQ 4.3 can go on listing a single active
-    /// consumer that was replaced.
+    /// Marks the consumer as waiting if its queue names another one as active. RabbitMQ 4.3 can keep listing a single
+    /// active consumer that was replaced.
     package func corrected(activeTag: String?) -> ConsumerInfo {
         guard isSingleActive, let activeTag, activeTag != consumerTag else { return self }
         var waiting = self
@@ -80,7 +80,8 @@ package struct ChannelDetails: Hashable, Sendable, Codable {
     package var peerHost: String?
     /// The client's port.
     package var peerPort: Int?
-    /// What the client says of itself. The management API has no such field: the endpoint takes it from the connection.
+    /// How the client identifies itself. The management API has no such field, so the endpoint copies it from the
+    /// connection.
     package var client = ClientName()
 
     /// A channel of which any field may be unknown.
@@ -104,7 +105,7 @@ package struct ChannelDetails: Hashable, Sendable, Codable {
         case peerPort = "peer_port"
     }
 
-    /// - Throws: If the JSON is no object. Every field may be missing.
+    /// - Throws: If the JSON is not an object. Every field may be missing.
     package init(from decoder: any Decoder) throws {
         let container = try decoder.container(keyedBy: CodingKeys.self)
         name = container.text(.name)

@@ -5,7 +5,7 @@ package struct ConversionNames: Hashable, Sendable {
     /// The queue that is converted.
     package let queue: QueueID
 
-    /// Takes the queue itself, or its temporary queue.
+    /// Creates the names from the ID of the queue itself, or of its temporary queue.
     package init(_ id: QueueID) {
         queue = QueueID(
             vhost: id.vhost, name: Self.isTemporary(id) ? String(id.name.trimmingPrefix(Self.prefix)) : id.name)
@@ -17,7 +17,7 @@ package struct ConversionNames: Hashable, Sendable {
     /// The queue that holds the messages meanwhile. An exchange has the same name.
     package var temporary: QueueID { QueueID(vhost: queue.vhost, name: Self.prefix + queue.name) }
 
-    /// An exclusive queue, which exists only as long as the process that converts.
+    /// An exclusive queue, which exists only as long as the process that performs the conversion.
     package var lock: QueueID { QueueID(vhost: queue.vhost, name: "warren.converting." + queue.name) }
 }
 
@@ -28,7 +28,8 @@ extension QueueInfo {
         if self.exclusive == true { return "a quorum queue cannot be exclusive" }
         if self.autoDelete == true { return "a quorum queue cannot be auto-delete" }
         if self.name.hasPrefix("amq.") { return "only the broker can declare a name that begins with amq." }
-        return self.isProtected == true || mqttClient != nil ? "a plugin of the broker declares it" : nil
+        let isOfPlugin = self.isProtected == true || mqttClient != nil
+        return isOfPlugin ? "a plugin of the broker declares it" : nil
     }
 }
 
@@ -39,12 +40,11 @@ extension BindingInfo {
             return "it is fed by \(source), an exchange of type \(type), where new bindings may change the routing"
         }
         // RabbitMQ 4.3.6 lists a void value as "undefined", and bytes that are not UTF-8 as a text about them.
-        let isAltered =
-            (arguments.values + [.string(routingKey)]).contains {
-                $0.stringValue?.hasPrefix("Not UTF-8, base64 is:") == true
-            }
-            || arguments.values.contains { $0 == "undefined" || $0 == .null }
-        return isAltered
+        let hasBinaryValue = (arguments.values + [.string(routingKey)]).contains {
+            $0.stringValue?.hasPrefix("Not UTF-8, base64 is:") == true
+        }
+        let hasVoidValue = arguments.values.contains { $0 == "undefined" || $0 == .null }
+        return hasBinaryValue || hasVoidValue
             ? "its binding to \(source) has a void or binary value, which the management API cannot copy" : nil
     }
 }

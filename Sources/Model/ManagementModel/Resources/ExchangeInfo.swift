@@ -21,7 +21,6 @@ package struct ExchangeInfo: Hashable, Sendable, Codable {
     /// Messages that it routed to queues, counted once for each queue (`publish_out`).
     package var publishOut: Measured?
 
-    /// Its identity.
     package var id: ObjectID { ObjectID(vhost: vhost, name: name) }
 
     /// The exchange for messages that match no binding (argument `alternate-exchange`); one set by a policy is not seen

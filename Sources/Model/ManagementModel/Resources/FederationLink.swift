@@ -21,7 +21,7 @@ package struct FederationLink: Hashable, Sendable, Codable {
     package var since: String?
     /// The node that runs it.
     package var node: String?
-    /// What a restart names it by, together with the node.
+    /// The identifier that a restart needs, together with the node.
     package var id: String?
     /// The channel on which it publishes the upstream's messages.
     package var channel: ChannelInfo?

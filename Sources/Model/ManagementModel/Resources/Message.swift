@@ -1,7 +1,6 @@
 /// A message to publish through the management API (`POST /api/exchanges/VHOST/NAME/publish`).
 package struct OutgoingMessage: Hashable, Sendable {
     package var routingKey: String
-    /// The body.
     package var payload: [UInt8]
     /// The basic properties by their AMQP names, `headers` and `delivery_mode` among them.
     package var properties: [String: JSONValue]
@@ -31,7 +30,6 @@ package struct FetchedMessage: Hashable, Sendable {
     /// Messages that were left in the queue when this one was read.
     package var messagesLeft: Int?
 
-    /// A message that was read.
     package init(
         exchange: String, routingKey: String, redelivered: Bool, payload: [UInt8], payloadBytes: Int,
         properties: [String: JSONValue] = [:], messagesLeft: Int? = nil

@@ -41,7 +41,7 @@ extension MessageStats: Codable {
         ]
     }
 
-    /// Reads the object leniently: a counter that is missing or no number is `nil`.
+    /// Reads the object leniently: a counter that is missing or not a number is `nil`.
     package init(from decoder: any Decoder) throws {
         let container = try decoder.container(keyedBy: FieldName.self)
         for (name, path) in Self.fields {

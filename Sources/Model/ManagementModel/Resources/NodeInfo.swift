@@ -17,18 +17,18 @@ package struct NodeInfo: Hashable, Sendable, Codable {
     package var memAlarm: Bool?
     /// Free disk space for the data, bytes; also `nil` where disk monitoring is off.
     package var diskFree: Int?
-    /// The least free space before publishers are blocked, bytes.
+    /// The amount of free disk space below which publishers are blocked, bytes.
     package var diskFreeLimit: Int?
     /// True while publishers are blocked for disk space.
     package var diskFreeAlarm: Bool?
     /// File descriptors in use.
     package var fdUsed: Int?
-    /// Most file descriptors that it may open.
+    /// The maximum number of file descriptors that it may open.
     package var fdTotal: Int?
     package var socketsUsed: Int?
-    /// Most sockets that clients may open.
+    /// The maximum number of sockets that clients may open.
     package var socketsTotal: Int?
-    /// The number of its process in the operating system.
+    /// Its process ID in the operating system.
     package var processID: String?
     /// Processes (Erlang) waiting to run.
     package var runQueue: Int?
@@ -42,8 +42,8 @@ package struct NodeInfo: Hashable, Sendable, Codable {
     package var beingDrained: Bool?
     /// The RabbitMQ release that it runs, such as "4.2.5"; nil for a node that is down, and for other brokers.
     package var version: String?
-    /// For each node that it is connected to, whether it has received anything from there between its last two samples
-    /// (`cluster_links`). Nil without statistics. It is read, and not written.
+    /// For each connected peer, whether this node received any data from it between the last two samples
+    /// (`cluster_links`). Nil without statistics. This field is decoded but not encoded.
     package var peerTraffic: [String: Bool]?
 
     /// A node of which only the name is known.
@@ -123,7 +123,7 @@ package struct NodeInfo: Hashable, Sendable, Codable {
 }
 
 extension NodeInfo {
-    /// The state as far as the node list tells. RabbitMQ still lists a node as being drained after it has stopped.
+    /// The state according to the node list. RabbitMQ still lists a node as being drained after it has stopped.
     package var state: NodeState {
         if beingDrained == true { return running == false ? .stopped : .draining }
         return running == false ? .down : .running

@@ -1,9 +1,10 @@
+/// The state of a cluster node, as the broker reports it or as a console has judged it.
 package enum NodeState: String, Hashable, Sendable, Codable {
     /// It runs and serves.
     case running
     /// It runs but cannot reach a majority, so it serves no clients.
     case minority
-    /// It starts, and has not caught up.
+    /// It is starting, and has not caught up yet.
     case starting
     /// It is frozen until `resume`.
     case paused
@@ -17,17 +18,18 @@ package enum NodeState: String, Hashable, Sendable, Codable {
     case cutOff = "cut off"
     /// It runs in maintenance mode: it takes no clients, and its members of quorum queues are stopped.
     case draining
-    /// It was stopped on purpose: in order, or in maintenance mode.
+    /// It was stopped on purpose, by a graceful shutdown or in maintenance mode.
     case stopped
     /// It answers as a cluster of its own, as after a start with an empty data directory.
     case stray
     /// It is connected to the others, but its members of quorum queues do not run. It may be a stray one.
     case degraded
-    /// No recent answer tells.
+    /// There is no recent information about it.
     case unknown
 
     /// Whether its queues without replicas are known to work.
     package var isServing: Bool { self == .running || self == .draining }
-    /// Whether they are known not to. For some states neither is known.
+    /// Whether its queues without replicas are known to be unavailable. In some states, neither this nor ``isServing``
+    /// is true.
     package var isAway: Bool { !isServing && self != .degraded && self != .unknown }
 }

@@ -4,7 +4,6 @@ package struct ObjectID: Hashable, Sendable, Codable, Comparable {
     /// The name within the vhost.
     package var name: String
 
-    /// An identity.
     package init(vhost: String, name: String) {
         self.vhost = vhost
         self.name = name

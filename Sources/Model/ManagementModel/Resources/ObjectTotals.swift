@@ -23,7 +23,7 @@ package struct ObjectTotals: Hashable, Sendable, Codable {
         self.consumers = consumers
     }
 
-    /// - Throws: If the JSON is no object. Every field may be missing.
+    /// - Throws: If the JSON is not an object. Every field may be missing.
     package init(from decoder: any Decoder) throws {
         let container = try decoder.container(keyedBy: CodingKeys.self)
         connections = container.count(.connections)

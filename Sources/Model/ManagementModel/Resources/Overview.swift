@@ -1,7 +1,7 @@
 /// The broker at a glance: `/api/overview`.
 package struct Overview: Hashable, Sendable, Codable {
-    /// The RabbitMQ whose behaviour Warren keeps. Warren gives that as its product and version, because clients choose
-    /// features by them: kombu, for example, sets the prefetch of a Celery worker otherwise.
+    /// The RabbitMQ version that Warren is compatible with. Warren reports it as its own product and version, because
+    /// clients choose features by them. For example, kombu would otherwise set a Celery worker's prefetch differently.
     package static let compatibleVersion = "3.10.8"
 
     /// The node that answered.
@@ -77,7 +77,7 @@ package struct Overview: Hashable, Sendable, Codable {
         }
     }
 
-    /// - Throws: If the JSON is no object. Every field may be missing.
+    /// - Throws: If the JSON is not an object. Every field may be missing.
     package init(from decoder: any Decoder) throws {
         let container = try decoder.container(keyedBy: CodingKeys.self)
         node = container.text(.node)
@@ -123,7 +123,7 @@ package struct Listener: Hashable, Sendable, Codable {
         case port
     }
 
-    /// - Throws: If the JSON is no object. Every field may be missing.
+    /// - Throws: If the JSON is not an object. Every field may be missing.
     package init(from decoder: any Decoder) throws {
         let container = try decoder.container(keyedBy: CodingKeys.self)
         node = container.text(.node)

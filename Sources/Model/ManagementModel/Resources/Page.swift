@@ -14,7 +14,7 @@ package struct Page<Item> {
     package var filteredCount: Int
     /// How many are on this page.
     package var itemCount: Int
-    /// Whether the broker failed to sort the list: then the pages have no order, and any page may hold any item.
+    /// Whether the broker failed to sort the list, so that any page may hold any item.
     package var isUnsorted = false
 
     /// Whether this page is the whole (filtered) list, so that sorting it here sorts all of it.
@@ -45,7 +45,7 @@ package struct Page<Item> {
         return start..<start + min(size, count - start)
     }
 
-    /// This page with other items in place of its own. If they are fewer, the missing ones no longer count.
+    /// This page with its items replaced. If there are fewer new items, the totals are reduced by the difference.
     package func replacingItems<Other>(by others: [Other]) -> Page<Other> {
         let gone = items.count - others.count
         return Page<Other>(
@@ -64,6 +64,9 @@ extension Page: Sendable where Item: Sendable {}
 extension Page: Equatable where Item: Equatable {}
 extension Page: Hashable where Item: Hashable {}
 
+/// The upper bound of a decoded count. It keeps later calculations from overflowing, whatever the broker sends.
+private let maxDecodedCount = 1_000_000_000
+
 private enum PageKeys: String, CodingKey {
     case items, page
     case pageCount = "page_count"
@@ -81,9 +84,8 @@ extension Page: Decodable where Item: Decodable {
             return
         }
         let items = try container.decode([Item].self, forKey: .items)
-        // Limited, because later calculations must not overflow, whatever the broker sends.
         func count(_ key: PageKeys, least: Int) -> Int? {
-            container.count(key).map { min(max($0, least), 1_000_000_000) }
+            container.count(key).map { min(max($0, least), maxDecodedCount) }
         }
         let filtered = count(.filteredCount, least: 0) ?? items.count
         self.init(

@@ -16,7 +16,6 @@ package struct PolicyInfo: Hashable, Sendable, Codable {
     /// counts (https://www.rabbitmq.com/docs/policies#operator-policies).
     package var isOperator = false
 
-    /// Its identity.
     package var id: ObjectID { ObjectID(vhost: vhost, name: name) }
 
     /// A policy; by default it applies to queues and exchanges.

@@ -3,7 +3,7 @@
 /// A queue may be a stub: declared moments ago, or its node is down, so that it has a name and no statistics.
 /// `nil` means "not provided" and is shown as "–"; 0 is a measurement.
 ///
-/// It has the properties of ``QueueFields``. They take a kilobyte, so pages, rows and recordings share them.
+/// It has the properties of ``QueueFields``. These take a kilobyte, so pages, rows and recordings share one copy.
 @dynamicMemberLookup
 @usableFromInline package struct QueueInfo: Hashable, Sendable, Codable {
     @usableFromInline var storage: Indirect<QueueFields>
@@ -19,7 +19,6 @@
     /// Writes the fields that are provided, under RabbitMQ's names.
     @usableFromInline package func encode(to encoder: any Encoder) throws { try fields.encode(to: encoder) }
 
-    /// Its identity.
     package var id: QueueID { QueueID(vhost: self.vhost, name: self.name) }
 
     /// A copy of all fields.
@@ -134,7 +133,6 @@
         /// The connection's name.
         package var name: String
 
-        /// The connection with a name.
         package init(name: String) { self.name = name }
     }
 

@@ -9,6 +9,7 @@ package struct SessionInfo: Hashable, Sendable, Decodable {
     /// The links on which the client consumes.
     package var outgoing: [Link]
 
+    /// A one-way route for messages within a session.
     package struct Link: Hashable, Sendable, Decodable {
         /// Its number in the session. The queue lists the consumer of an outgoing link with this number as its tag.
         package var handle: Int?
@@ -27,7 +28,7 @@ package struct SessionInfo: Hashable, Sendable, Decodable {
         /// Whether the client has kept a delivery for longer than the consumer timeout.
         package var hasTimedOut: Bool?
 
-        /// - Throws: If the JSON is no object. Every field may be missing.
+        /// - Throws: If the JSON is not an object. Every field may be missing.
         package init(from decoder: any Decoder) throws {
             let container = try decoder.container(keyedBy: FieldName.self)
             handle = container.count(FieldName("handle"))
@@ -41,7 +42,7 @@ package struct SessionInfo: Hashable, Sendable, Decodable {
         }
     }
 
-    /// - Throws: If the JSON is no object. Every field may be missing.
+    /// - Throws: If the JSON is not an object. Every field may be missing.
     package init(from decoder: any Decoder) throws {
         let container = try decoder.container(keyedBy: FieldName.self)
         number = container.count(FieldName("channel_number"))

@@ -36,7 +36,8 @@ package struct ShovelInfo: Hashable, Sendable, Codable {
         /// The address, if this end speaks AMQP 1.0.
         package var address: String?
 
-        /// The ends of the names of its fields. The status writes `src_exchange_key`, the parameter `src-exchange-key`.
+        /// The suffixes of its field names. The status has `src_exchange_key`, and the parameter has
+        /// `src-exchange-key`.
         fileprivate static var fields: [(name: String, path: WritableKeyPath<End, String?>)] {
             [
                 ("uri", \.uri), ("queue", \.queue), ("exchange", \.exchange), ("exchange_key", \.key),

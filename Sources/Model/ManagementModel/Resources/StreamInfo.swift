@@ -10,7 +10,7 @@ package protocol StreamInspecting: Sendable {
 package struct StreamInfo: Hashable, Sendable, Codable {
     /// What it has in common with other queues.
     package var queue: QueueInfo
-    /// The number of its files; RabbitMQ 3.10 and LavinMQ do not tell.
+    /// The number of its segment files. RabbitMQ 3.10 and LavinMQ do not report it.
     package var segments: Int?
     /// Its consumers over the stream protocol; nil without the plugin `rabbitmq_stream_management`.
     package var readers: [StreamReader]?

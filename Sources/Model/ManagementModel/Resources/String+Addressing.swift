@@ -1,9 +1,9 @@
-/// Names that a broker stores, but takes for other names in a request.
+/// Some names can be stored by a broker, but are mistaken for other names in a request.
 extension String {
     /// Why this name cannot be a part of a URL's path; nil if it can.
     ///
-    /// RabbitMQ and most proxies remove `.` and `..` from a path, also if they are percent-encoded (RFC 3986 §5.2.4).
-    /// The request then means another object: purging the queue `.` deletes the queue `contents`.
+    /// RabbitMQ and most proxies remove `.` and `..` from a path, even if they are percent-encoded (RFC 3986 §5.2.4).
+    /// The request then refers to another object: purging the queue `.` deletes the queue `contents`.
     package var urlProblem: String? {
         if isEmpty { return "a URL cannot contain an empty name" }
         return self == "." || self == ".." ? "a URL cannot contain the name '\(self)'" : nil
@@ -13,7 +13,7 @@ extension String {
     /// changes with these methods. An import of definitions can create such names.
     package var amqpProblem: String? {
         if isEmpty { return "in AMQP, an empty name refers to the last declared queue" }
-        return utf8.contains { $0 == 10 || $0 == 13 }
+        return utf8.contains { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") }
             ? "RabbitMQ drops line breaks from a name, and would use another object" : nil
     }
 }

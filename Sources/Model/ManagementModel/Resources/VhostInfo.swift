@@ -1,9 +1,7 @@
 /// One virtual host: an item of `/api/vhosts`.
 package struct VhostInfo: Hashable, Sendable, Codable {
     package var name: String
-    /// A text for people.
     package var description: String?
-    /// Words for people and scripts.
     package var tags: [String]?
     /// Whether its messages are traced (RabbitMQ, "Firehose Tracer").
     package var tracing: Bool?
@@ -42,7 +40,7 @@ package struct VhostInfo: Hashable, Sendable, Codable {
         tags = container.lenient(.tags)
         tracing = container.lenient(.tracing)
         let type = container.text(.defaultQueueType)
-        // RabbitMQ, for none.
+        // RabbitMQ writes "undefined" for none.
         defaultQueueType = type == "undefined" ? nil : type
         isProtected = container.lenient(.isProtected)
         messages = container.count(.messages)

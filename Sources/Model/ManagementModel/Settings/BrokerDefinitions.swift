@@ -1,8 +1,8 @@
 /// Everything that is declared and set in a broker or in one vhost, without messages: `/api/definitions` (RabbitMQ,
 /// "Schema Definition Export and Import").
 ///
-/// A list that is nil is left out. So is the vhost of each item in the definitions of one vhost. Unlike replies,
-/// definitions are read strictly: a field of the wrong type is an error.
+/// A list that is nil is not encoded. In the definitions of one vhost, the items do not name their vhost. Unlike
+/// replies, definitions are decoded strictly: a field of the wrong type is an error.
 package struct BrokerDefinitions: Hashable, Sendable, Codable {
     /// A queue or an exchange.
     package struct Declaration: Hashable, Sendable, Codable {
@@ -37,7 +37,7 @@ package struct BrokerDefinitions: Hashable, Sendable, Codable {
             case autoDelete = "auto_delete"
         }
 
-        /// Reads it; durable unless told otherwise.
+        /// Decodes a declaration, which is durable unless the JSON says otherwise.
         package init(from decoder: any Decoder) throws {
             let container = try decoder.container(keyedBy: CodingKeys.self)
             vhost = try container.decodeIfPresent(String.self, forKey: .vhost)
@@ -137,7 +137,6 @@ package struct BrokerDefinitions: Hashable, Sendable, Codable {
     /// The bindings, without those of the default exchange and of exclusive queues.
     package var bindings: [Binding]?
 
-    /// Nothing yet.
     package init() {}
 
     enum CodingKeys: String, CodingKey {

@@ -15,8 +15,8 @@ package struct GlobalParameter: Hashable, Sendable, Codable {
 
 /// A value for one component in one vhost: an item of `/api/parameters` (RabbitMQ, "Parameters").
 ///
-/// Without plugins RabbitMQ has two components, and so has Warren: the limits of a vhost, and its operator policies.
-/// These parameters are another form of those settings.
+/// Without plugins, RabbitMQ has two components: vhost limits and operator policies. Warren has the same two. Their
+/// parameters are another representation of the corresponding ``Setting`` values.
 package struct ParameterInfo: Hashable, Sendable, Codable {
     /// The component that holds the limits of a vhost, in one parameter named "limits".
     package static let limitsComponent = "vhost-limits"
@@ -39,8 +39,8 @@ package struct ParameterInfo: Hashable, Sendable, Codable {
     }
 
     /// The settings that the parameter stands for in a vhost.
-    /// - Throws: ``EndpointError/refused(_:reason:)`` with RabbitMQ's words for an unknown component, and for a value
-    ///   of the wrong shape.
+    /// - Throws: ``EndpointError/refused(_:reason:)`` with RabbitMQ's error text if the component is unknown or the
+    ///   value is malformed.
     package func settings(in vhost: String) throws(EndpointError) -> [Setting] {
         func refusal(_ problem: String) -> EndpointError {
             .invalid("parameter '\(name)' of '\(component)' in vhost '\(vhost)'", problem)
@@ -68,11 +68,11 @@ package struct ParameterInfo: Hashable, Sendable, Codable {
 
 /// One limit of a vhost or of a user (RabbitMQ, "Virtual Hosts": limits; "Per-user Resource Limits").
 package struct LimitInfo: Hashable, Sendable, Codable {
-    /// Most connections to a vhost, or of a user.
+    /// The maximum number of connections to a vhost, or of a user.
     package static let connections = "max-connections"
-    /// Most queues in a vhost.
+    /// The maximum number of queues in a vhost.
     package static let queues = "max-queues"
-    /// Most channels of a user, in all its connections.
+    /// The maximum number of channels of a user, over all connections.
     package static let channels = "max-channels"
 
     /// The vhost or the user.
@@ -88,7 +88,7 @@ package struct LimitInfo: Hashable, Sendable, Codable {
         self.value = value
     }
 
-    /// RabbitMQ's words for a value that is no number.
+    /// RabbitMQ's error text for a value that is not a number.
     package static func noNumber(_ name: String, _ value: JSONValue) -> String {
         "\(name) should be a number, actually was \(value.erlangTerm)"
     }
@@ -104,7 +104,7 @@ extension [LimitInfo] {
 }
 
 extension EndpointError {
-    /// A parameter or a policy is refused, in RabbitMQ's form.
+    /// The error for an invalid parameter or policy, worded as RabbitMQ does.
     package static func invalid(_ resource: String, _ problem: String) -> EndpointError {
         .refused(resource, reason: "Validation failed\n\n\(problem)\n")
     }

@@ -12,7 +12,7 @@ package struct PermissionInfo: Hashable, Sendable, Codable {
     /// What the user may consume from, purge, and bind others to.
     package var read: String
 
-    /// A permission; for everything unless told otherwise.
+    /// Creates a permission, which allows everything by default.
     package init(user: String, vhost: String, configure: String = ".*", write: String = ".*", read: String = ".*") {
         self.user = user
         self.vhost = vhost

@@ -5,7 +5,7 @@ package enum Setting: Hashable, Sendable {
     case userLimit(LimitInfo)
     /// A value for the whole broker.
     case globalParameter(GlobalParameter)
-    /// What describes a vhost. Setting it declares the vhost if there is none.
+    /// The description, tags and default queue type of a vhost. Setting them declares the vhost if it does not exist.
     case vhost(VhostMetadata)
     /// The messages of a vhost are traced while this is set.
     case tracing(vhost: String)
@@ -14,10 +14,10 @@ package enum Setting: Hashable, Sendable {
     case permission(PermissionInfo)
     /// Which routing keys a user may use on an exchange.
     case topicPermission(TopicPermissionInfo)
-    /// A policy whose limits hold in addition to those of a queue's own policy.
+    /// A policy whose limits apply in addition to those of a queue's own policy.
     case operatorPolicy(PolicyInfo)
 
-    /// The kinds of settings. Journals hold the numbers: they must not change.
+    /// The kinds of settings. The raw values are stored in journals, so they must not change.
     package enum Kind: UInt8, Hashable, Sendable, CaseIterable {
         /// Settings of the whole broker.
         case user = 1, userLimit, globalParameter
@@ -63,7 +63,6 @@ package enum Setting: Hashable, Sendable {
         }
     }
 
-    /// What names it.
     package var id: ID {
         switch self {
         case .user(let user): ID(.user, name: user.name)
@@ -96,7 +95,6 @@ extension [Setting] {
 
     package var vhostLimits: [LimitInfo] { compactMap { if case .vhostLimit(let value) = $0 { value } else { nil } } }
 
-    /// What describes vhosts.
     package var vhosts: [VhostMetadata] { compactMap { if case .vhost(let value) = $0 { value } else { nil } } }
 
     package var globalParameters: [GlobalParameter] {

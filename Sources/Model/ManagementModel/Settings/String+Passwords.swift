@@ -5,8 +5,8 @@ extension String {
     /// The text without the passwords of its URIs, and without the value of a `name=value` that is named like a
     /// secret: `amqp://app:***@host/%2F?password=***`.
     ///
-    /// The result is for people only, and must never be sent to a broker. A password ends at the last `@` before the
-    /// next URI, because people do not always escape `@`, `/` or a space in it. In doubt too much is hidden.
+    /// The result is for display only, and must never be sent to a broker. A password ends at the last `@` before the
+    /// next URI, because people do not always escape `@`, `/` or a space in it. When in doubt, this hides too much.
     package var hidingPasswords: String {
         let parts = split(separator: "://", omittingEmptySubsequences: false)
         return (parts.prefix(1).map(String.init) + parts.dropFirst().map(Self.hidingPasswords(behindScheme:)))

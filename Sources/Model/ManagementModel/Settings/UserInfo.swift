@@ -9,10 +9,10 @@ package struct UserInfo: Hashable, Sendable, Codable {
     package var hashingAlgorithm: String?
     /// Its tags; ``EndpointUser/Tag`` has those that mean something to the management API.
     package var tags: [String]
-    /// Its limits by name. They are settings of their own: setting the user leaves them as they are.
+    /// Its limits by name. They are separate settings, so storing the user does not change them.
     package var limits: [String: Int] = [:]
 
-    /// A user; without a password unless told otherwise.
+    /// Creates a user, by default without a password.
     package init(
         name: String, password: String? = nil, passwordHash: String = "", hashingAlgorithm: String? = nil,
         tags: [String] = []

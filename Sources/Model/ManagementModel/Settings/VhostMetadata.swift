@@ -1,17 +1,14 @@
-/// What describes a vhost: the body of `PUT /api/vhosts/NAME`, and an item of the vhosts in definitions.
+/// The description of a vhost: the body of `PUT /api/vhosts/NAME`, and an item of the vhosts in definitions.
 package struct VhostMetadata: Hashable, Sendable, Codable {
     package var name: String
-    /// A text for people.
     package var description: String
-    /// Words for people and scripts.
     package var tags: [String]
     /// The type of durable queues that are declared without one: "classic" or "quorum"; nil if the vhost names none.
     package var defaultQueueType: String?
 
-    /// Whether it says nothing but the name.
+    /// Whether every field but the name has its default value.
     package var isPlain: Bool { self == VhostMetadata(name: name) }
 
-    /// A vhost; with nothing but its name unless told otherwise.
     package init(name: String, description: String = "", tags: [String] = [], defaultQueueType: String? = nil) {
         self.name = name
         self.description = description
@@ -24,8 +21,8 @@ package struct VhostMetadata: Hashable, Sendable, Codable {
         case defaultQueueType = "default_queue_type"
     }
 
-    /// Reads each field from the object itself or from its `metadata`: versions of RabbitMQ differ. The name is empty
-    /// if it is missing.
+    /// Reads each field from the object itself or from its `metadata`, because RabbitMQ versions differ in this. A
+    /// missing name becomes empty.
     package init(from decoder: any Decoder) throws {
         let outer = try decoder.container(keyedBy: CodingKeys.self)
         let inner = try? outer.nestedContainer(keyedBy: CodingKeys.self, forKey: .metadata)

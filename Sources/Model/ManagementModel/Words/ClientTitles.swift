@@ -24,7 +24,8 @@ extension ConnectionInfo {
 }
 
 extension ConsumerInfo {
-    /// Its client; its tag if the client has said nothing of itself. The tag of a link is only a number.
+    /// The name of its client, or its tag if the client has not identified itself. An AMQP 1.0 link gets a fixed title,
+    /// because its tag is only a number.
     package var title: String {
         if isLink { return "its AMQP 1.0 client" }
         return (channelDetails?.client == ClientName() ? nil : channelDetails?.clientTitle) ?? consumerTag

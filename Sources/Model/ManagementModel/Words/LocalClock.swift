@@ -7,14 +7,16 @@ package struct LocalClock: Hashable, Sendable {
 
     package init(offset: Duration) { self.offset = offset }
 
-    /// "11:02:14", or with up to three decimals "11:02:14.000". Empty for a time that is no finite number.
+    /// "11:02:14", or with up to three decimals "11:02:14.000". Empty for a time that is not finite.
     package func time(_ seconds: Double, decimals: Int = 0) -> String {
         let shifted = seconds + offset / .seconds(1)
         guard shifted.isFinite, abs(shifted) < 1e13 else { return "" }
-        let day = 86_400_000
-        let time = ((Int((shifted * 1_000).rounded()) % day) + day) % day
-        let parts = [time / 3_600_000, time / 60_000 % 60, time / 1_000 % 60].map { String(100 + $0).dropFirst() }
-        let fraction = decimals == 0 ? "" : "." + String(1_000 + time % 1_000).dropFirst().prefix(decimals)
+        let millisecondsPerDay = 86_400_000
+        let milliseconds = Int((shifted * 1_000).rounded())
+        let ofDay = (milliseconds % millisecondsPerDay + millisecondsPerDay) % millisecondsPerDay
+        // Adding a power of ten and dropping the first digit pads a number with zeros.
+        let parts = [ofDay / 3_600_000, ofDay / 60_000 % 60, ofDay / 1_000 % 60].map { String(100 + $0).dropFirst() }
+        let fraction = decimals == 0 ? "" : "." + String(1_000 + ofDay % 1_000).dropFirst().prefix(decimals)
         return parts.joined(separator: ":") + fraction
     }
 

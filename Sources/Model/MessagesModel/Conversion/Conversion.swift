@@ -11,16 +11,18 @@ package protocol QueueLocking: PermissionChecking {
 
 /// The connection that holds a lock.
 package protocol QueueLock: Sendable {
-    /// The present figures of a queue in the lock's vhost. Those of the management API are seconds old.
+    /// The current counts of a queue in the lock's vhost. Those of the management API are seconds old.
     func count(_ queue: String) async throws(EndpointError) -> (ready: Int, consumers: Int)
     func release() async
 }
 
 /// Replaces a classic queue with a quorum queue of the same name.
 ///
-/// Messages and bindings go to a temporary queue, the empty classic queue is deleted, and they come back to the new one. A
-/// rollback is the same way back, to the classic queue. The messages leave through a temporary fanout exchange, with their own
-/// exchange in a header. They come back as in any move to a queue (``MoveRouter``), so none keeps the temporary name.
+/// The messages and bindings are moved to a temporary queue. The empty classic queue is then deleted, and they are
+/// moved back to the new quorum queue. A rollback moves them back to a classic queue instead.
+///
+/// The messages leave through a temporary fanout exchange, with their original exchange in a header. They come back as
+/// in any move to a queue (``MoveRouter``), so none keeps the temporary name.
 ///
 /// All state is on the broker, and every step may be repeated, so the next run continues one that was killed:
 ///
@@ -33,7 +35,7 @@ package protocol QueueLock: Sendable {
 /// | exists | classic | yes | the way back, as a rollback |
 package struct Conversion {
     package typealias Endpoint = any Inspecting & Administering
-    /// Gets the move that is under way, and its progress.
+    /// Receives the move that is in progress, and its tally.
     package typealias Report = @Sendable (MoveOrder, MoveTally) -> Void
 
     /// The way to the temporary queue, and the way back from it.
@@ -43,8 +45,10 @@ package struct Conversion {
     private static let patience: Duration = .seconds(15)
     /// How long a message may be on its way from an exchange to a queue that was just unbound.
     private static let settlingTime: Duration = .seconds(1)
-    /// How often a queue is emptied before Warren gives up deleting it.
+    /// How many times a queue is emptied before Warren gives up deleting it.
     private static let attempts = 3
+    /// How often a queue is checked while Warren waits for its consumers or messages to go.
+    private static let pollInterval: Duration = .milliseconds(250)
     /// An estimate of the size of a message's properties, which no statistic reports.
     private static let propertyBytes = 64
 
@@ -128,14 +132,12 @@ package struct Conversion {
 
     private func requireRoom(for ready: Int) async throws(EndpointError) {
         guard let capacity = plan.capacity else { return }
-        var fits = ready <= capacity.maxLength ?? .max
+        var fits = ready <= (capacity.maxLength ?? .max)
         if let limit = capacity.maxBytes,
             let bytes = try await endpoint.listedQueue(queue, withStatistics: true).messageBytesReady
         {
-            fits =
-                fits
-                && Double(bytes) + Double(ready * capacity.size(body: 0, properties: Self.propertyBytes))
-                    <= Double(limit)
+            let overheadBytes = ready * capacity.size(body: 0, properties: Self.propertyBytes)
+            if Double(bytes) + Double(overheadBytes) > Double(limit) { fits = false }
         }
         if !fits {
             throw .conversion(
@@ -144,7 +146,8 @@ package struct Conversion {
         }
     }
 
-    /// Checks that the messages can be published to the new queue, and with their exchanges unless the user has waived that.
+    /// Checks that the messages can be published to the new queue, and through their original exchanges unless the user
+    /// has waived that.
     private func requireWayBack(hasMessages: Bool) async throws(EndpointError) {
         let keepsExchanges = hasMessages && !template.allowsReaddressing
         let advice =
@@ -158,7 +161,8 @@ package struct Conversion {
         if let refusal = missing.map(\.refusal).min() { throw .conversion("\(refusal), \(advice)") }
     }
 
-    /// Tries the bindings that the way back will need. Only administrators may read permissions, and repeating a binding changes nothing.
+    /// Tries out the bindings that the way back will need, because only administrators may read permissions. Repeating
+    /// a binding changes nothing.
     private func requirePermissions() async throws(EndpointError) {
         for binding in try await bindings(of: queue) { try await endpoint.bind(binding) }
         try await declareExchange()
@@ -204,7 +208,7 @@ package struct Conversion {
                 let clients = try await QueueClients.read(id, at: endpoint).words
                 throw .conversion("\(id.name) is in use" + (clients.map { ": \($0)" } ?? ""))
             }
-            try await sleep(.milliseconds(250))
+            try await sleep(Self.pollInterval)
         }
     }
 
@@ -233,9 +237,9 @@ package struct Conversion {
                 return nil
             }
             if isOnWayBack { return "an earlier run had begun to roll back" }
-            if found.arguments != plan.record.arguments || (found.durable != false) != plan.record.durable {
-                return redeclared
-            }
+            let wasRedeclared =
+                found.arguments != plan.record.arguments || (found.durable != false) != plan.record.durable
+            if wasRedeclared { return redeclared }
         }
         var isDeleted = found == nil
         do throws(EndpointError) {
@@ -314,7 +318,7 @@ package struct Conversion {
         }
     }
 
-    /// Without those of the default exchange and of the temporary one.
+    /// The bindings of a queue, without those of the default exchange and of the temporary exchange.
     private func bindings(of id: QueueID) async throws(EndpointError) -> [BindingInfo] {
         try await endpoint.bindings(.toQueue(id)).filter {
             !$0.source.isEmpty && $0.source.exact != temporary.name.exact
@@ -333,7 +337,7 @@ package struct Conversion {
     }
 
     /// Moves the ready messages to the other queue, and returns their number.
-    /// - Throws: `notBegun` if one of them stays.
+    /// - Throws: `notBegun` if any message was not moved.
     private mutating func move(from source: QueueID) async throws(EndpointError) -> Int {
         guard try await lock.count(source.name).ready > 0 else { return 0 }
         var order = template
@@ -354,21 +358,22 @@ package struct Conversion {
         return tally.moved
     }
 
-    /// The policy comes first, so that the queue is missing only between two requests.
+    /// Adds the policy before the deletion, so that the queue is missing only between two consecutive requests.
     private func deleteClassicQueue() async throws(EndpointError) {
         try await endpoint.requireNoMessages(in: queue)
         try await addPolicy()
         try await endpoint.deleteQueue(vhost: queue.vhost, name: queue.name, ifEmpty: true, ifUnused: true)
     }
 
-    /// A quorum queue has no `if-empty`, and only its statistics count unacknowledged messages. So they must be newer than
-    /// the last move. The exchange goes first, because the queue is the sign of an unfinished conversion.
+    /// A quorum queue has no `if-empty`, and only its statistics count unacknowledged messages, so this waits for
+    /// statistics that are newer than the last move. The exchange is deleted first, because the queue is what marks a
+    /// conversion as unfinished.
     private func deleteTemporaryQueue() async throws(EndpointError) {
         try await sleep(try await endpoint.capabilities().statisticsInterval)
         let deadline = ContinuousClock.now + Self.patience
         while try await endpoint.listedQueue(temporary, withStatistics: false).messages != 0 {
             guard .now < deadline else { throw .conversion("\(temporary.name) is not reported as empty") }
-            try await sleep(.milliseconds(250))
+            try await sleep(Self.pollInterval)
         }
         guard try await lock.count(temporary.name) == (0, 0) else { throw .conversion("\(temporary.name) is in use") }
         try await endpoint.deleteExchange(vhost: temporary.vhost, name: temporary.name, ifUnused: false)

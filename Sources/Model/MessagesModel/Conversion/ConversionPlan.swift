@@ -3,14 +3,14 @@ import WarrenBasics
 package import WarrenManagementModel
 package import WarrenTopology
 
-/// What the conversion of a classic queue to a quorum queue will do, by the broker's state just before it.
+/// What the conversion of a classic queue to a quorum queue will do, based on the broker's current state.
 package struct ConversionPlan: Sendable {
     /// What a conversion must remember once the classic queue is deleted. It is kept in an argument of the temporary queue,
     /// so that any process can finish the work. Brokers ignore arguments that do not begin with `x-`.
     struct Record: Sendable, Codable {
         static let argument = "warren-conversion"
 
-        /// As the classic queue was declared.
+        /// The durability and the arguments that the classic queue was declared with.
         var durable: Bool
         var arguments: [String: JSONValue]
         /// The policy that gives the quorum queue the settings of the classic one; nil if it needs none.
@@ -42,13 +42,14 @@ package struct ConversionPlan: Sendable {
 
     /// The exchanges that its messages cannot keep, because other queues would get copies.
     private(set) var sharedExchanges: [String] = []
-    /// What the user needs so that its messages keep their other exchanges.
+    /// The permissions that the user needs for the messages to keep their other exchanges.
     private(set) var permissions: Set<WritePermission> = []
     /// Whether messages that are in the queue now may lose the route of their retries. The user must confirm that separately.
     package private(set) var readdressesMessages = false
 
-    /// Whether the user allowed that to the run that was interrupted. This argument of the temporary queue records it.
+    /// Whether the user allowed readdressing in the run that was interrupted.
     private(set) var hasAllowedReaddressing = false
+    /// The argument of the temporary queue that records ``hasAllowedReaddressing``.
     static let readdressingArgument = "warren-readdressing"
 
     /// How the quorum queue is declared, and the policy that is added for it.
@@ -96,6 +97,8 @@ package struct ConversionPlan: Sendable {
         }
         return plans
     }
+    /// Plans the conversion of one queue, from the topology and the policies of its vhost.
+    /// - Throws: `notFound` if the queue does not exist, and `notBegun` with the reason if it cannot be converted.
 
     package init(
         _ names: ConversionNames, in topology: VhostTopology, policies: [PolicyInfo], on broker: EndpointCapabilities
@@ -139,8 +142,8 @@ package struct ConversionPlan: Sendable {
             throw .conversion(obstacle)
         }
         record = Record(durable: queue.durable != false, arguments: queue.arguments)
-        // A dead letter arrives with its failed deliveries, so RabbitMQ 4's default limit would drop it at the first look. A
-        // policy is better than an argument, which every client would have to declare.
+        // A dead letter arrives with its failed deliveries, so RabbitMQ 4's default limit would drop it the first time
+        // it is returned. A policy is better than an argument, which every client would have to declare.
         let liftsLimit = broker.product == .rabbitMQ && topology.isDeadLetterQueue(name)
         let maySetPolicy = broker.user?.has(.policymaker) != false
         if liftsLimit, !maySetPolicy { record.deliveryLimit = QueueBehaviour.unreachableDeliveryLimit }
@@ -170,10 +173,8 @@ package struct ConversionPlan: Sendable {
         if names.lock.name.utf8.count > 255 {
             return "its name is too long to derive the name of a temporary queue from it"
         }
-        if let problem = name.amqpProblem ?? (broker.isEmbedded ? nil : names.queue.vhost.urlProblem ?? name.urlProblem)
-        {
-            return problem
-        }
+        let urlProblem = broker.isEmbedded ? nil : names.queue.vhost.urlProblem ?? name.urlProblem
+        if let problem = name.amqpProblem ?? urlProblem { return problem }
         for binding in topology.bindings(to: name, isQueue: true) {
             if let obstacle = binding.obstacleToConversion(exchangeType: topology.exchange(binding.source)?.type) {
                 return obstacle
@@ -183,7 +184,10 @@ package struct ConversionPlan: Sendable {
         temporary.type = .quorum
         let (policy, definition) = policies.choice(for: temporary)
         let limits = ["message-ttl", "expires", "max-length", "max-length-bytes", "delivery-limit"]
-        let unsafe = definition.filter { $0.key.hasPrefix("federation-") || limits.contains($0.key) && $0.value != -1 }
+        let unsafe = definition.filter { key, value in
+            if key.hasPrefix("federation-") { return true }
+            return limits.contains(key) && value != -1
+        }
         if let unknown = policies.leftOut.first {
             return "Warren cannot tell whether the policy \(unknown.policy.name) would apply: \(unknown.cause)"
         }
@@ -197,7 +201,8 @@ package struct ConversionPlan: Sendable {
 
     // MARK: Settings
 
-    /// Sets ``Record/policy`` if the policies would give the quorum queue other settings. Returns a sentence about that.
+    /// Sets ``Record/policy`` if the existing policies would give the quorum queue different settings. Returns a
+    /// sentence that explains which policy will apply.
     private mutating func carryPolicy(
         of queue: QueueInfo, _ policies: [PolicyInfo], _ index: PolicyIndex, liftsLimit: Bool,
         on broker: EndpointCapabilities
@@ -213,7 +218,8 @@ package struct ConversionPlan: Sendable {
         }
         var wanted = forQuorumQueue(
             limiting == nil ? ofQueues(old) : queue.effectivePolicyDefinition ?? [:], prefix: "")
-        // A policy that no classic queue can have was written for queues like the new one.
+        // A policy that cannot apply to classic queues was written for queues like the new one, so its settings are
+        // kept.
         if let next, !next.targets(.classic) || !next.settings(lackedBy: .classic, in: PolicyTable(broker)).isEmpty {
             wanted.merge(ofQueues(next)) { own, _ in own }
         }
@@ -235,16 +241,19 @@ package struct ConversionPlan: Sendable {
         }
         // A policy cannot be empty. This setting changes nothing.
         if wanted.isEmpty { wanted["overflow"] = record.quorum.arguments["x-overflow"] ?? "drop-head" }
+        let highestPriority = max(old?.priority ?? 0, next?.priority ?? 0)
         record.policy = PolicyInfo(
             vhost: queue.vhost, name: name, pattern: PolicyInfo.pattern(only: queue.name),
             appliesTo: broker.policyTargets.contains("quorum_queues") ? "quorum_queues" : "queues",
-            priority: min(max(old?.priority ?? 0, next?.priority ?? 0), .max - 1) + 1, definition: wanted)
+            priority: min(highestPriority, .max - 1) + 1, definition: wanted)
         let reason =
             if keepsSettings {
                 "A delivery limit would drop its dead letters"
             } else if let limiting {
                 "The operator policy \(limiting.name) does not apply to quorum queues"
-            } else if let old, old != next { "The policy \(old.name) does not apply to quorum queues" } else {
+            } else if let old, old != next {
+                "The policy \(old.name) does not apply to quorum queues"
+            } else {
                 "The policy \(next?.name ?? "") would change its settings"
             }
         return "\(reason), so it gets a policy of its own, \(name): \(listed(wanted))."
@@ -255,14 +264,16 @@ package struct ConversionPlan: Sendable {
         on broker: EndpointCapabilities
     ) throws(EndpointError) {
         var converted = queue
-        (converted.type, converted.arguments) = (.quorum, record.quorum.arguments)
+        converted.type = .quorum
+        converted.arguments = record.quorum.arguments
         let definition = policies.choice(for: converted).definition
         let old = QueueRules(queue)
         let new = QueueRules(type: .quorum, arguments: converted.arguments, policy: definition)
         converted.effectivePolicyDefinition = definition
         capacity = QueueBehaviour(converted, on: broker).capacity
 
-        // With a delivery limit, returned messages keep their place. One whose own TTL ends here is dead-lettered as before.
+        // With a delivery limit, returned messages keep their place. A message whose own TTL ends in the temporary
+        // queue is dead-lettered as before.
         temporary = QueueSettings(
             type: .quorum, arguments: ["x-delivery-limit": .integer(QueueBehaviour.unreachableDeliveryLimit)])
         temporary.arguments["x-dead-letter-exchange"] = old.deadLetterExchange.map(JSONValue.string)
@@ -306,9 +317,8 @@ package struct ConversionPlan: Sendable {
 
         let keys =
             converted.arguments.keys.filter { $0.hasPrefix("x-") }.map { String($0.dropFirst(2)) } + definition.keys
-        let settings = Dictionary(keys.filter { $0 != "queue-type" }.compactMap { key in new[key].map { (key, $0) } }) {
-            $1
-        }
+        let effective = keys.filter { $0 != "queue-type" }.compactMap { key in new[key].map { (key, $0) } }
+        let settings = Dictionary(effective) { _, last in last }
         let lost = (queue.effectivePolicyDefinition ?? [:]).keys.filter { new[$0] == nil }.sorted()
         let count = queue.messages.map { " (\($0.grouped) now)" } ?? ""
         details = [
@@ -321,7 +331,8 @@ package struct ConversionPlan: Sendable {
             "The messages pass through a temporary queue, \(names.temporary.name).",
             "Each message comes back through its own exchange, "
                 + "if that leads to this queue alone, so bind no other queue to it meanwhile. A CC header becomes CC-moved, and its keys still route dead letters.",
-            // The clients of such messages have been stopped, and most of the messages do not show their protocol.
+            // The clients that published such messages have been stopped, and most messages do not show their protocol,
+            // so this is always mentioned.
             broker.product == .rabbitMQ
                 ? "The messages are moved over AMQP 0-9-1. Any that were published over AMQP 1.0 or MQTT may lose fields, such as "
                     + "their subject or expiry time." : nil,
@@ -340,8 +351,8 @@ package struct ConversionPlan: Sendable {
     }
 }
 
-/// The arguments or policy keys of a classic queue as a quorum queue can have them (RabbitMQ, "Migrating from Mirrored Classic
-/// Queues to Quorum Queues"). RabbitMQ 3.13 and 4.3 refuse a declaration with one of the others.
+/// Converts the arguments or policy keys of a classic queue to those that a quorum queue supports (RabbitMQ, "Migrating
+/// from Mirrored Classic Queues to Quorum Queues"). RabbitMQ 3.13 and 4.3 refuse a declaration with any other.
 private func forQuorumQueue(_ settings: [String: JSONValue], prefix: String) -> [String: JSONValue] {
     let lacking = ["ha-", "max-priority", "queue-mode", "queue-version", "queue-master-locator"].map { prefix + $0 }
     var kept = settings.filter { setting in !lacking.contains(where: setting.key.hasPrefix) }
@@ -350,8 +361,10 @@ private func forQuorumQueue(_ settings: [String: JSONValue], prefix: String) -> 
 }
 
 private func listed(_ settings: [String: JSONValue]) -> String {
-    settings.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value == "" ? "\"\"" : "\($0.value)")" }.joined(
-        separator: ", ")
+    let pairs = settings.sorted { $0.key < $1.key }.map { key, value in
+        value == "" ? "\(key)=\"\"" : "\(key)=\(value)"
+    }
+    return pairs.joined(separator: ", ")
 }
 
 extension EndpointError {

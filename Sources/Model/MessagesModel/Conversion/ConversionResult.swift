@@ -2,7 +2,7 @@ package import WarrenManagementModel
 
 /// How a conversion has ended. No message is lost in any case, unless ``atRisk`` says so.
 package struct ConversionResult: Hashable, Sendable {
-    /// What the queue is now. The texts are the reasons.
+    /// What the queue is now. The associated text is the reason.
     package enum Outcome: Hashable, Sendable {
         case converted
         /// It was a quorum queue before.
@@ -13,7 +13,7 @@ package struct ConversionResult: Hashable, Sendable {
         case unfinished(String)
     }
 
-    /// What an interrupted conversion may have done.
+    /// The warning about duplicates after an interrupted conversion.
     package static let duplicates = "up to \(MoveOrder.window.grouped) messages may be duplicated for each interruption"
 
     package let names: ConversionNames

@@ -1,21 +1,23 @@
 import WarrenBasics
 import WarrenManagementModel
 
-/// The clients that use a queue, by the broker's statistics. These are some seconds old.
+/// The clients that use a queue, according to the broker's statistics, which are a few seconds old.
 struct QueueClients {
     private(set) var consumers: [String] = []
     /// Nil if nothing is published to the queue. Brokers do not report who publishes to a queue, so these are all clients
     /// that publish in its vhost.
     private(set) var publishers: [String]?
 
-    /// With `isGrowing`, the queue is known to get messages, which may be dead letters and then count as no publishes.
+    /// Pass `isGrowing` if the queue is known to receive messages. They may be dead letters, which the statistics do
+    /// not count as publishes.
     static func read(
         _ id: QueueID, isGrowing: Bool = false, at endpoint: any Inspecting
     ) async throws(EndpointError) -> QueueClients {
         let queue = try await endpoint.queue(vhost: id.vhost, name: id.name)
         let consumers = queue.consumerDetails ?? []
-        let getsMessages = isGrowing || queue.messageStats?.publish?.rate ?? 0 > 0
-        var (connections, channels): ([ConnectionInfo], [ChannelInfo]) = ([], [])
+        let getsMessages = isGrowing || (queue.messageStats?.publish?.rate ?? 0) > 0
+        var connections: [ConnectionInfo] = []
+        var channels: [ChannelInfo] = []
         do throws(EndpointError) {
             if getsMessages || !consumers.isEmpty { connections = try await endpoint.everyConnection(vhost: id.vhost) }
             if getsMessages { channels = try await endpoint.everyChannel(vhost: id.vhost) }

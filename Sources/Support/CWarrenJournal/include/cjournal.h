@@ -3,8 +3,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/// The checksum of `count` bytes, continuing `crc`; begin with 0.
+/// The checksum of `count` bytes, continuing from `crc`. Pass 0 for the first bytes.
 uint32_t cjournal_crc32c(uint32_t crc, const void *bytes, size_t count);
 
-/// The same without the processor's help; for tests.
+/// The same checksum, always computed from tables. Only tests call it directly.
 uint32_t cjournal_crc32c_table(uint32_t crc, const void *bytes, size_t count);

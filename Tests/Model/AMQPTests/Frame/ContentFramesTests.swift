@@ -37,7 +37,7 @@ struct ContentFramesTests {
         #expect(found.map(\.1) == [22, 4096, 4096, 10_000 - 2 * 4088 + 8])
     }
 
-    @Test("a body that just fits takes one frame, and one octet more takes two")
+    @Test("a body that just fits takes one frame, and one byte more takes two")
     func boundary() throws {
         #expect(try frames(body: 4088, frameMax: 4096).map(\.1) == [22, 4096])
         #expect(try frames(body: 4089, frameMax: 4096).map(\.1) == [22, 4096, 9])

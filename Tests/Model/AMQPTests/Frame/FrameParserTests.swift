@@ -42,13 +42,13 @@ struct FrameParserTests {
         #expect(["\(FrameType.body.rawValue)", "\(FrameType.heartbeat.rawValue)"] == ["3", "8"])
     }
 
-    @Test("a wrong end octet is refused before an unknown type is")
-    func endOctet() {
+    @Test("a wrong frame-end octet is refused before an unknown type is")
+    func frameEnd() {
         #expect(throws: FrameError.badEnd(0)) { try next([1, 0, 0, 0, 0, 0, 1, 0xAA, 0]) }
         #expect(throws: FrameError.badEnd(0xCF)) { try next([9, 0, 0, 0, 0, 0, 0, 0xCF]) }
     }
 
-    @Test("a payload may be as large as the frame limit, as in RabbitMQ, and one octet more is refused from the header")
+    @Test("a payload may be as large as the frame limit, as in RabbitMQ, and one byte more is refused from the header")
     func tooLarge() throws {
         #expect(try next([3, 0, 1, 0, 0, 0x10, 0x00], limit: 4096) == nil)
         #expect(throws: FrameError.tooLarge(4097)) { try next([3, 0, 1, 0, 0, 0x10, 0x01], limit: 4096) }
@@ -92,7 +92,7 @@ struct ProtocolHeaderTests {
         return ProtocolHeader.parse(guarded.bytes)
     }
 
-    @Test("the eight octets of AMQP 0-9-1 are known, and any part of them is waited for")
+    @Test("the eight bytes of AMQP 0-9-1 are known, and any part of them is waited for")
     func known() {
         let header = Array("AMQP".utf8) + [0, 0, 9, 1]
         #expect(ProtocolHeader.bytes == header)
@@ -101,7 +101,7 @@ struct ProtocolHeaderTests {
         #expect(parse(header + [1, 2]) == .amqp091)
     }
 
-    @Test("another version or protocol is known by its first octet that differs")
+    @Test("another version or protocol is known by its first byte that differs")
     func other() {
         #expect(parse(Array("AMQP".utf8) + [0, 1, 0, 0]) == .other)
         #expect(parse(Array("AMQP".utf8) + [1, 1, 8]) == .other)

@@ -3,13 +3,13 @@ import WarrenAMQP
 
 @Suite("Writing bytes")
 struct WireWriterTests {
-    @Test("text of up to 255 octets is written whole", arguments: [0, 1, 254, 255])
+    @Test("text of up to 255 bytes is written whole", arguments: [0, 1, 254, 255])
     func short(count: Int) {
         #expect(written { $0.writeShortString(String(repeating: "a", count: count)) }.count == count + 1)
     }
 
     @Test(
-        "text over 255 octets is cut between scalars, so it stays UTF-8",
+        "text over 255 bytes is cut between scalars, so it stays UTF-8",
         arguments: [("", "a", 256, 255), ("", "é", 200, 254), ("", "😀", 100, 252), ("e", "\u{301}", 1_000_000, 255)])
     func long(first: String, repeated: String, count: Int, expected: Int) throws {
         let text = first + String(repeating: repeated, count: count)

@@ -81,7 +81,7 @@ extension UnsafeRawBufferPointer? {
 }
 
 extension [UInt8] {
-    /// Damages the bytes once: changes a bit, an octet or a length; removes, repeats or inserts bytes; or cuts the end.
+    /// Damages the bytes once: changes a bit, a byte or a length; removes, repeats or inserts bytes; or cuts the end.
     mutating func damage(_ generator: inout RandomBytes, with others: [[UInt8]]) {
         let at = Int.random(in: 0...count, using: &generator)
         let piece = at..<Swift.min(count, at + Int.random(in: 1...8, using: &generator))

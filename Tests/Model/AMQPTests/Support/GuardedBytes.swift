@@ -1,6 +1,6 @@
 import WarrenPOSIX
 
-/// A copy of bytes directly before a protected page: reading one octet too many crashes the process.
+/// A copy of bytes directly before a protected page: reading one byte too many crashes the process.
 final class GuardedBytes {
     private let pages: UnsafeMutableRawBufferPointer
     private let count: Int

@@ -15,7 +15,7 @@ struct HeaderRewritingTests {
         return Array(writer.bytes)
     }
 
-    @Test("what is not changed stays octet for octet, also what is no text and what RabbitMQ alone reads as a number")
+    @Test("what is not changed stays byte for byte, also what is no text and what RabbitMQ alone reads as a number")
     func verbatim() throws {
         // Properties: content-type, headers, delivery-mode, correlation-id "a\xFFb".
         // Headers: z is L (a type that is written as l), n is V.
@@ -42,7 +42,11 @@ struct HeaderRewritingTests {
             headers["x-acquired-count"] = nil
             expected.headers = FieldTable(headers, renaming: "CC", to: "x-cc")
             let bytes = try rewritten(payload(of: header)) {
-                $0 == "x-acquired-count" ? .drop : $0 == "CC" ? .rename("x-cc") : .keep
+                switch $0 {
+                case "x-acquired-count": .drop
+                case "CC": .rename("x-cc")
+                default: .keep
+                }
             }
             #expect(
                 bytes == written { expected.encode(into: &$0) }, "WARREN_FUZZ_SEED=\(generator.seed)")

@@ -2,7 +2,7 @@ import WarrenManagementModel
 import WarrenTopology
 
 /// A queue with the settings that are in force: its arguments, its policies and the broker's defaults together.
-final class QueueFacts {
+final class AuditedQueue {
     /// The types of queues that the audit knows.
     enum Kind: String { case classic, quorum, stream }
 
@@ -11,14 +11,17 @@ final class QueueFacts {
     /// The settings of its policies.
     let policy: [String: JSONValue]
     private let rules: QueueRules
-    /// Nil for no limit.
+    /// The effective delivery limit; nil if there is none.
     private(set) var deliveryLimit: Int?
 
     var id: QueueID { info.id }
     var name: String { info.name }
     var isDurable: Bool { info.durable != false }
-    /// Whether it is declared to end with its consumers. Its author does not expect messages to stay.
-    var isTemporary: Bool { !isDurable && (info.autoDelete == true || expires != nil) }
+    /// Whether it is declared to be deleted with its consumers, so that its author does not expect messages to stay.
+    var isTemporary: Bool {
+        let deletesItself = info.autoDelete == true || expires != nil
+        return !isDurable && deletesItself
+    }
     var messageTTL: Int? { rules.messageTTL }
     var expires: Int? { rules.expires }
     var maxLength: Int? { rules.maxLength }
@@ -50,7 +53,8 @@ final class QueueFacts {
         self.kind = kind
         policy = policies.definition(of: info)
         rules = QueueRules(type: type ?? .classic, arguments: info.arguments, policy: policy)
-        guard kind == .quorum || kind == .classic && broker.product == .lavinMQ else { return }
+        let isClassicOnLavinMQ = kind == .classic && broker.product == .lavinMQ
+        guard kind == .quorum || isClassicOnLavinMQ else { return }
         deliveryLimit = rules.deliveryLimit(on: broker).flatMap {
             $0 < QueueBehaviour.unreachableDeliveryLimit ? $0 : nil
         }
