@@ -7,11 +7,20 @@ package struct ObjectRef: Hashable, Sendable {
     /// Its kind. It distinguishes an exchange from the tree that starts there, and a policy from an operator policy of
     /// the same name.
     package let noun: String
+    package let presentation: Presentation
 
-    package init(_ panel: PanelID, _ id: ObjectID, noun: String? = nil) {
+    /// What the detail view of a reference shows.
+    package enum Presentation: Sendable {
+        case object
+        /// The tree of bindings that starts at the object.
+        case tree
+    }
+
+    package init(_ panel: PanelID, _ id: ObjectID, noun: String? = nil, presentation: Presentation = .object) {
         self.panel = panel
         self.id = id
         self.noun = noun ?? panel.noun ?? ""
+        self.presentation = presentation
     }
 
     /// Its name for a person. Only the default exchange and the tree of all exchanges have none.

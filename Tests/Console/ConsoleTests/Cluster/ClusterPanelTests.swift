@@ -12,7 +12,7 @@ import WarrenDrillModel
 
 /// A console on the cluster of ``FailoverFixture`` with queues that are led, followed and mirrored.
 private func console(
-    columns: Int = 80, rows: Int = 24, panel: PanelID = .nodes,
+    columns: Int = 80, rows: Int = 24, panel: PanelID = .nodes, isReadOnly: Bool = false,
     _ change: (inout MonitorState) -> Void = { _ in }
 ) throws -> ConsoleState {
     let monitor = FailoverFixture.monitor(now: 9_750) { monitor in
@@ -20,7 +20,7 @@ private func console(
         monitor.leadership.value = [leadership]
         change(&monitor)
     }
-    return try Fixture.console(columns: columns, rows: rows, monitor: monitor, panel: panel)
+    return try Fixture.console(columns: columns, rows: rows, monitor: monitor, isReadOnly: isReadOnly, panel: panel)
 }
 
 private func status(_ node: String, _ state: String, last: Int, commit: Int) -> ReplicaStatus {
@@ -144,6 +144,20 @@ func replicaForms() throws {
             if case .perform = $0 { false } else { true }
         })
     #expect(mail.status?.text == "move leader: only the members of a quorum queue can be changed here")
+
+    // The same queue and the same keys as at first, in a read-only console.
+    var readOnly = try console(panel: .queues, isReadOnly: true) {
+        $0.queues.value?.items[0].members = ["warren1", "warren2"]
+    }
+    _ = readOnly.press([Key](repeating: "j", count: row) + [.enter])
+    #expect(readOnly.queues.opened?.id == id)
+    let actions: [(key: Key, label: String)] = [("+", "add member"), ("_", "remove member"), ("L", "move leader")]
+    for (key, label) in actions {
+        let effects = readOnly.press([key])
+        #expect(effects.allSatisfy { if case .perform = $0 { false } else { true } })
+        #expect(readOnly.dialog == nil)
+        #expect(readOnly.status?.text == "\(label): this console is read-only (--read-only)")
+    }
 }
 
 @Test("a member is removed only if a majority of the others is up, and the one that is down is offered first")

@@ -10,7 +10,6 @@ extension Action {
 }
 
 extension Form {
-
     /// Asks for a new context, and saves it.
     package static func context(beside known: [ContextLabel], filled: [Field]? = nil, at now: Duration) -> Form {
         let fields: [Field] = [
@@ -39,8 +38,9 @@ extension Form {
             throw Problem(.name, "context \(text(.name)) already exists")
         }
         var new = NewContext(name: text(.name), urls: try urls(in: text(.address), isPlain: fields[.plainHTTP].isOn))
-        (new.user, new.tunnelCommand) = (text(.user), text(.tunnel))
-        // In the file a relative path would begin at the file's folder.
+        new.user = text(.user)
+        new.tunnelCommand = text(.tunnel)
+        // The path is made absolute, because config.yaml resolves relative paths against its own directory.
         let isKept = text(.authorityFile).isEmpty || text(.authorityFile).hasPrefix("~/")
         new.authorities =
             isKept ? text(.authorityFile) : URL(filePath: text(.authorityFile)).path(percentEncoded: false)

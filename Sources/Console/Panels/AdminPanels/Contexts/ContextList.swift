@@ -1,5 +1,8 @@
 /// What the console knows of each context.
 package struct ContextList: Sendable {
+    /// How long the totals of an answer are kept for the charts.
+    private static let chartSpan = Duration.seconds(120)
+
     package private(set) var lines: [ContextLine]
     /// Since when the contexts are polled; nil while they are not.
     package var polledSince: Duration?
@@ -8,7 +11,7 @@ package struct ContextList: Sendable {
         lines = broker.contexts.map { ContextLine(label: $0, isShown: $0.name == broker.context?.name) }
     }
 
-    /// Adds lines for the contexts that have none. All are polled anew.
+    /// Adds lines for the contexts that have none. Polling then restarts for all of them.
     package mutating func extend(to broker: BrokerSettings) {
         lines = ContextList(broker).lines.map { line in lines.first { $0.label == line.label } ?? line }
         polledSince = nil
@@ -26,17 +29,20 @@ package struct ContextList: Sendable {
             lines[place].glance = glance
             lines[place].sampledAt = now
             lines[place].error = nil
-            lines[place].points.removeAll { now - $0.time > .seconds(120) }
+            lines[place].points.removeAll { now - $0.time > Self.chartSpan }
             lines[place].points.append(ContextLine.Point(time: now, overview: glance.overview))
         case .failure(let error):
             lines[place].error = error
-            // A chart would repeat the last figures.
+            // An empty point keeps the chart from repeating the last figures.
             if lines[place].points.last?.ready != nil { lines[place].points.append(ContextLine.Point(time: now)) }
         }
     }
 }
 
 package struct ContextLine: Sendable {
+    /// Figures that are older than this have missed two refreshes.
+    fileprivate static let maxAge = BrokerSummaryReader.interval * 2 + .seconds(1)
+
     /// The state of a broker in a word or two.
     enum Health: String, CaseIterable, Sendable {
         case ok, alarm, slow, unreachable, refused
@@ -94,7 +100,7 @@ package struct ContextLine: Sendable {
         return alarms.isEmpty && !nodes.contains(where: \.hasFigures) ? nil : alarms
     }
 
-    /// Its health by the last attempt.
+    /// Its health according to the last attempt.
     var health: Health {
         switch error {
         case .notBegun(let what, _)?: return what == EndpointError.tunnel ? .noTunnel : .noLogin
@@ -107,7 +113,7 @@ package struct ContextLine: Sendable {
         return alarms.map { $0.isEmpty ? .ok : .alarm } ?? .answers
     }
 
-    /// Its problems by the last attempt, and those of its nodes by the last figures.
+    /// The failure of the last attempt, if any, and the problems of its nodes according to the last figures.
     package var problems: [Verdict.Line] {
         Verdict(
             ProblemLog(
@@ -120,14 +126,13 @@ package struct ContextLine: Sendable {
 extension PanelContext {
     /// Whether a line has missed two refreshes.
     package func isOld(_ line: ContextLine) -> Bool {
-        line.error != nil || now - (line.sampledAt ?? now) > BrokerSummaryReader.interval * 2 + .seconds(1)
+        line.error != nil || now - (line.sampledAt ?? now) > ContextLine.maxAge
     }
 
-    /// The health of a line now: a broker that was well is slow once its figures have been due for long.
+    /// The current health of a line. A broker that was healthy counts as slow once it has missed two refreshes.
     func health(of line: ContextLine) -> ContextLine.Health {
         guard line.health.role != .critical, let since = contextList.polledSince else { return line.health }
-        return now - max(since, line.sampledAt ?? since) > BrokerSummaryReader.interval * 2 + .seconds(1)
-            ? .slow : line.health
+        return now - max(since, line.sampledAt ?? since) > ContextLine.maxAge ? .slow : line.health
     }
 }
 

@@ -1,6 +1,6 @@
 import WarrenReports
 
-/// A context at one moment: its health and its age change also while no answer arrives.
+/// A context at one moment. Its health and its age change even while no answer arrives.
 struct ContextRow: Sendable {
     let line: ContextLine
     fileprivate var health: ContextLine.Health

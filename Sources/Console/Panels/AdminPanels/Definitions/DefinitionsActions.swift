@@ -49,7 +49,8 @@ extension DefinitionsPanel {
 }
 
 extension Mutation {
-    /// Writes the definitions of the broker, or of one vhost, to a new file. The file holds hashes, so this is logged.
+    /// Writes the definitions of the broker, or of one vhost, to a new file. The file holds password hashes, so this is
+    /// logged.
     static func exportDefinitions(to path: String, vhost: String?) -> Mutation {
         Mutation(
             words: Words(verb: "export to", inProgress: "Exporting to", noun: "definitions", title: path),
@@ -114,7 +115,7 @@ extension Mutation {
                     throw .notBegun("the import", reason: "the broker has changed since the comparison; compare again")
                 }
                 try await fresh.send(to: context.endpoint)
-                // The broker may refuse the login that has just changed, and that is no failure of the import.
+                // The broker may refuse the login that has just changed, which does not mean that the import failed.
                 return fresh.loginWarning == nil
                     ? .compared(try await request.afterImport.compare(with: context.endpoint)) : .accepted
             },

@@ -50,7 +50,7 @@ package struct DefinitionsPanel: ListPanel {
         return detail
     }
 
-    /// Draws the differences; before a comparison, and if there are none, what can be done.
+    /// Draws the differences. If there are none, or nothing was compared yet, it lists the available actions.
     package static func draw(_ state: any PanelContext, _ canvas: inout Canvas) {
         let comparison = state[Self.self].comparison.value
         if let comparison, !comparison.isEqual {

@@ -28,12 +28,18 @@ enum FederationRows {
 }
 
 extension FederationLink {
-    /// The upstream's broker for a person.
+    /// The upstream's broker, as text for the user.
     var upstreamTitle: String { uri.map(brokerTitle) ?? "upstream \(upstream)" }
 
     fileprivate var published: Measured? { channel?.messageStats?.publish }
 
-    fileprivate var role: ThemeRole { status == "running" ? .text : status == "starting" ? .warning : .critical }
+    fileprivate var role: ThemeRole {
+        switch status {
+        case "running": .text
+        case "starting": .warning
+        default: .critical
+        }
+    }
 
     /// Its state in words.
     fileprivate var words: String {

@@ -17,7 +17,7 @@ struct ListedParameter: Hashable, Sendable, Encodable {
     /// A shovel and an upstream may have the same name.
     package var ref: ObjectRef { ObjectRef(.parameters, id, noun: "\(component) parameter") }
 
-    /// The same parameter for people.
+    /// The same parameter with its passwords hidden, for display.
     var hidingPasswords: ListedParameter {
         var hidden = self
         hidden.value = vhost == nil && JSONValue.isSecret(name) ? .string(.hiddenPassword) : value.hidingPasswords
@@ -42,8 +42,9 @@ struct ListedParameter: Hashable, Sendable, Encodable {
 
 extension JSONValue {
 
-    /// This edited value with the passwords that were hidden when it was `shown`. A part that was not edited gets its
-    /// `stored` value back. Nil if an edited part still has a hidden password: it must not go to another address.
+    /// Puts back into this edited value the passwords that were hidden when it was `shown`. A part that was not edited
+    /// gets its `stored` value back. Returns nil if an edited part still has a hidden password, because a password must
+    /// not be sent to another address.
     func restoringPasswords(shown: JSONValue?, stored: JSONValue?) -> JSONValue? {
         if self == shown { return stored }
         switch (self, shown, stored) {
@@ -69,7 +70,9 @@ extension JSONValue {
             // RFC 3986 §2.3: all other bytes are escaped in a URI.
             let escaped = password.utf8.map { byte in
                 let character = Character(Unicode.Scalar(byte))
-                let isPlain = byte < 128 && (character.isLetter || character.isNumber || "-._~".contains(character))
+                let isAlphanumeric = character.isLetter || character.isNumber
+                let isUnreserved = isAlphanumeric || "-._~".contains(character)
+                let isPlain = character.isASCII && isUnreserved
                 return isPlain ? String(character) : (byte < 16 ? "%0" : "%") + String(byte, radix: 16, uppercase: true)
             }.joined()
             return .string(

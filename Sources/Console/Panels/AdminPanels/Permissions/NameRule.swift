@@ -25,7 +25,13 @@ struct NameRule {
         if rest.hasSuffix("$") { rest.removeLast() }
         if rest.hasSuffix(".*") { rest.removeLast(2) }
         guard let text = literal(rest), !text.isEmpty else { return nil }
-        let verb = isAtStart ? (isAtEnd ? "equal" : "begin with") : (isAtEnd ? "end with" : "contain")
+        let verb =
+            switch (isAtStart, isAtEnd) {
+            case (true, true): "equal"
+            case (true, false): "begin with"
+            case (false, true): "end with"
+            case (false, false): "contain"
+            }
         return "\(verb) \"\(text)\""
     }
 
@@ -33,8 +39,10 @@ struct NameRule {
         var text = ""
         var isEscaped = false
         for character in expression {
-            // A letter or a digit behind a backslash is a class or a reference.
-            if isEscaped ? character.isLetter || character.isNumber : "^$.?*+()[]{}".contains(character) { return nil }
+            // A letter or a digit after a backslash is a character class or a back reference.
+            let isAlphanumeric = character.isLetter || character.isNumber
+            let isSpecial = isEscaped ? isAlphanumeric : "^$.?*+()[]{}".contains(character)
+            if isSpecial { return nil }
             isEscaped = !isEscaped && character == "\\"
             if !isEscaped { text.append(character) }
         }

@@ -1,9 +1,9 @@
 /// "What may this user do here": in words, and for each queue and exchange of the vhost.
 extension ObjectDetail {
-    /// Most queues, and most exchanges, that are listed. The others are counted.
+    /// The maximum number of queues, and of exchanges, that are listed. The others are counted.
     private static let maxListed = 500
 
-    /// `isWhole`: whether the queues and exchanges of the cell are requested.
+    /// Describes a user's rights in a vhost. If `isWhole` is true, it also lists the queues and exchanges.
     init(rightsOf cell: PermissionCell, isWhole: Bool, _ state: any PanelContext) {
         self.init()
         needsWholeWidth = state.list.opened != nil
@@ -96,9 +96,14 @@ extension ObjectDetail {
         case .never: return "never"
         case .unknown: return "?"
         case .yes:
-            let keys = (operation == .publish ? topic?.write : operation == .bindFrom ? topic?.read : nil).map(
-                NameRule.init)
-            return keys?.allowsAll == false ? (keys?.allowsNone == true ? "empty key" : "some keys") : "yes"
+            let expression: String? =
+                switch operation {
+                case .publish: topic?.write
+                case .bindFrom: topic?.read
+                default: nil
+                }
+            guard let keys = expression.map(NameRule.init), !keys.allowsAll else { return "yes" }
+            return keys.allowsNone ? "empty key" : "some keys"
         }
     }
 

@@ -67,7 +67,8 @@ extension Precondition {
 extension PanelContext {
     fileprivate var targetCell: PermissionCell? { panel == .permissions ? cell(list.target) : nil }
 
-    /// Asks which topic permission of a cell is meant, unless there is only one choice. Nil stands for a new one.
+    /// Asks the user to choose one of the topic permissions of a cell, unless there is only one choice. Nil stands for
+    /// a new one.
     fileprivate func chooseTopic(
         of cell: PermissionCell, verb: String, orNew: Bool,
         then next: @escaping @Sendable (any PanelContext, TopicPermissionInfo?) -> [PanelEffect]
@@ -87,16 +88,22 @@ extension PanelContext {
 }
 
 extension Mutation {
-    static func setPermission(_ may: PermissionInfo) -> Mutation {
+    static func setPermission(_ permission: PermissionInfo) -> Mutation {
         set(
-            .permission(may), "permission",
-            logged: ["configure": .string(may.configure), "write": .string(may.write), "read": .string(may.read)])
+            .permission(permission), "permission",
+            logged: [
+                "configure": .string(permission.configure), "write": .string(permission.write),
+                "read": .string(permission.read),
+            ])
     }
 
-    static func setTopicPermission(_ may: TopicPermissionInfo) -> Mutation {
+    static func setTopicPermission(_ permission: TopicPermissionInfo) -> Mutation {
         set(
-            .topicPermission(may), "topic permission",
-            logged: ["exchange": .string(may.exchange), "write": .string(may.write), "read": .string(may.read)])
+            .topicPermission(permission), "topic permission",
+            logged: [
+                "exchange": .string(permission.exchange), "write": .string(permission.write),
+                "read": .string(permission.read),
+            ])
     }
 
     private static func set(_ setting: Setting, _ noun: String, logged: [String: JSONValue]) -> Mutation {

@@ -35,7 +35,8 @@ enum PermissionMatrixView {
             for (place, vhost) in shown {
                 let cell = PermissionCell(user: user, vhost: vhost)
                 let text = TextWidth.cutEnd(text(cell, isWide: width >= wideCell), max(0, width - 2))
-                let role: ThemeRole = state.showsOldFigures ? .stale : cell.permission == nil ? .dim : .text
+                let freshRole: ThemeRole = cell.permission == nil ? .dim : .text
+                let role = state.showsOldFigures ? .stale : freshRole
                 if isSelected, place == cursor {
                     canvas.put("[\(text)]", .focus, column: column(place), row: top)
                 } else {
@@ -54,10 +55,13 @@ enum PermissionMatrixView {
         let topics = cell.topics.isEmpty ? "" : " +T"
         guard let permission = cell.permission else { return "·" + topics }
         let expressions = [permission.configure, permission.write, permission.read]
-        let letters = zip(["C", "W", "R"], expressions.map(NameRule.init)).map { letter, rule in
-            rule.allowsAll ? letter : rule.allowsNone ? "-" : letter.lowercased()
+        let rules = expressions.map(NameRule.init)
+        let letters = zip(["C", "W", "R"], rules).map { letter, rule -> String in
+            if rule.allowsAll { return letter }
+            return rule.allowsNone ? "-" : letter.lowercased()
         }.joined()
-        guard isWide, letters != letters.uppercased() else { return letters + topics }
+        let hasPartialRule = rules.contains { !$0.allowsAll && !$0.allowsNone }
+        guard isWide, hasPartialRule else { return letters + topics }
         return letters + topics + "  " + expressions.map { $0.isEmpty ? "-" : $0 }.joined(separator: "  ")
     }
 }

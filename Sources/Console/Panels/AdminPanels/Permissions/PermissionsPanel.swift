@@ -24,7 +24,8 @@ package struct PermissionsPanel: ListPanel {
         state.cell(ref).flatMap { ObjectDetail(rightsOf: $0, isWhole: ref == detailed(state), state) }
     }
 
-    /// On a tall screen also the selected cell, unless the broker's lists of queues and exchanges are long.
+    /// The open cell. A tall screen also shows the selected cell in detail, unless the broker has many queues or
+    /// exchanges.
     package static func detailed(_ state: any PanelContext) -> ObjectRef? {
         let totals = state.monitor.overview.value?.objectTotals
         let isSmall = both(totals?.queues, totals?.exchanges).map { max($0, $1) <= EndpointCapabilities.largestPage }

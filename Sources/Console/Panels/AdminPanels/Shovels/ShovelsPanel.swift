@@ -1,4 +1,4 @@
-/// Every shovel, also one that is defined and does not run.
+/// Every shovel, including those that are defined but not running.
 package struct ShovelsPanel: ListPanel {
     package static let title = PanelTitle(tab: "Shovels", summary: "every shovel with its state")
     package static let needs: [Precondition] = [.forwarding, .seesShovels]
@@ -28,7 +28,9 @@ extension PolledList<[ShovelInfo]> {
 }
 
 extension Inspecting {
-    /// The endpoint with its shovels and federation links. Throws if the product has none.
+    /// The endpoint with its shovels and federation links.
+    ///
+    /// - Throws: `EndpointError.refused` if the product has neither.
     func forwarding() async throws(EndpointError) -> any Forwarding {
         let capabilities = try await capabilities()
         if capabilities.forwardsMessages, let endpoint = self as? any Forwarding { return endpoint }
@@ -45,7 +47,7 @@ extension Precondition {
         endpoint.forwardsMessages ? nil : endpoint.noForwarding
     }
 
-    /// RabbitMQ 4.3 restarts shovels and links for the tag "policymaker".
+    /// In RabbitMQ 4.3, restarting a shovel or a link requires the `policymaker` tag.
     static let restarting = Precondition.endpoint { endpoint, state in
         endpoint.product == .lavinMQ
             ? "LavinMQ cannot restart it on request; it reconnects automatically"

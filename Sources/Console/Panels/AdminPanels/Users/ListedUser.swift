@@ -1,6 +1,6 @@
 import WarrenChanges
 
-/// A user with its permissions. It has no hash, so that no screen, snapshot or export can show one.
+/// A user with its permissions. It has no password hash, so that no screen, snapshot or export can show one.
 package struct ListedUser: Hashable, Sendable, Encodable {
     static let limitNames = [LimitInfo.connections, LimitInfo.channels]
 
@@ -8,9 +8,9 @@ package struct ListedUser: Hashable, Sendable, Encodable {
     var tags: [String] = []
     var hasPassword = true
     var limits: [String: Int] = [:]
-    /// By vhost.
+    /// One permission for each vhost that the user may access.
     package var permissions: [PermissionInfo] = []
-    /// By vhost and exchange.
+    /// At most one for each vhost and exchange.
     var topicPermissions: [TopicPermissionInfo] = []
 
     package enum CodingKeys: String, CodingKey {
@@ -34,7 +34,9 @@ package struct ListedUser: Hashable, Sendable, Encodable {
         }
     }
 
-    /// Reads one user. Throws `EndpointError.notFound` if it no longer exists.
+    /// Reads one user.
+    ///
+    /// - Throws: `EndpointError.notFound` if the user no longer exists.
     package static func read(_ endpoint: any Inspecting, user name: String) async throws(EndpointError) -> ListedUser {
         guard let user = try await read(endpoint, named: name).first else { throw .notFound("user '\(name)'") }
         return user

@@ -39,18 +39,29 @@ extension PanelContext {
 
 /// What a form changes of a user.
 struct UserChange: Hashable, Sendable {
-    enum Password: Hashable, Sendable { case kept, removed, new(String) }
+    enum Password: Hashable, Sendable {
+        case kept, removed, new(String)
+
+        /// How the action log records it. The password itself is never logged.
+        var logged: JSONValue {
+            switch self {
+            case .kept: "kept"
+            case .removed: "none"
+            case .new: "new"
+            }
+        }
+    }
 
     let name: String
     let isNew: Bool
     let password: Password
     let tags: [String]
-    /// Whether the tags are as the form has shown them. The stored ones then stay: they may have been revoked
-    /// meanwhile.
+    /// Whether the tags were left unchanged in the form. The stored tags are then kept, because someone may have
+    /// revoked one meanwhile.
     var keepsTags = false
     let limits: LimitChanges
 
-    /// What the change does to a console that is logged in as this user; empty if that can go on.
+    /// What the change does to a console that is logged in as this user; empty if that console keeps working.
     var lockOut: [String] {
         var sentences: [String] = []
         if !tags.contains(EndpointUser.Tag.administrator.rawValue) {
@@ -89,7 +100,7 @@ extension Mutation {
     static func setUser(_ change: UserChange) -> Mutation {
         var logged = change.limits.logged
         logged["tags"] = .array(change.tags.map(JSONValue.string))
-        logged["password"] = change.password == .kept ? "kept" : change.password == .removed ? "none" : "new"
+        logged["password"] = change.password.logged
         return Mutation(
             words: Words(
                 verb: change.isNew ? "add" : "change", inProgress: change.isNew ? "Adding" : "Changing", noun: "user",

@@ -86,7 +86,7 @@ extension Mutation {
 }
 
 extension BlastRadius {
-    /// The definitions are counted, because they are there also for a vhost in which the user has no permission.
+    /// Counts objects in the definitions, which can be read even for a vhost in which the user has no permission.
     fileprivate static func deleting(vhost name: String, _ endpoint: any Inspecting) async throws(EndpointError)
         -> BlastRadius
     {
@@ -117,8 +117,6 @@ extension BlastRadius {
 }
 
 extension Form {
-    private static let brokersDefault = "broker's default"
-
     /// Adds a vhost, or changes a known one. It has only the fields that the broker can change.
     package static func vhost(_ known: ListedVhost?, _ state: any PanelContext) -> Form {
         let broker = state.monitor.capabilities
@@ -130,11 +128,14 @@ extension Form {
             fields.append(
                 .text(.tags, known?.info.tags?.joined(separator: " ") ?? "").hint("separated by spaces"))
         }
+        // The choices that are queue types, as opposed to the one that leaves the type to the broker.
+        let knownType = known?.info.defaultQueueType.flatMap { $0.isEmpty ? nil : $0 }
+        let typeNames = (broker?.queueTypes.map(\.rawValue) ?? []) + [knownType].compactMap { $0 }
         if let broker, broker.hasDefaultQueueType {
             // A type that is set cannot be removed over HTTP, only replaced.
             let type = known?.info.defaultQueueType
             let types = broker.queueTypes.map(\.rawValue)
-            let others = types.contains(type ?? "") ? [] : [type ?? brokersDefault]
+            let others = types.contains(type ?? "") ? [] : [type ?? "broker's default"]
             fields.append(
                 .choice(.queueType, others + types, type)
                     .hint("for queues that are declared without a type from now on"))
@@ -148,8 +149,7 @@ extension Form {
             if known == nil { try check(newName: name, field: .name, of: "vhost", taken: taken) }
             let metadata = VhostMetadata(
                 name: name, description: fields[.description].text, tags: tags(fields[.tags].text),
-                defaultQueueType: ["", brokersDefault].contains(fields[.queueType].text) ? nil : fields[.queueType].text
-            )
+                defaultQueueType: typeNames.first { $0 == fields[.queueType].text })
             let limits = try LimitChanges(fields, ListedVhost.limitNames, of: name, known: known?.limits ?? [:])
             // What the user has not changed is not written: another administrator may have changed it meanwhile.
             let shown = known.map {

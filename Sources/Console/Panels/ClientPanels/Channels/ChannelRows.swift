@@ -76,8 +76,11 @@ package enum ChannelRows {
                 "transactional; \(open) publishes and \(Figures.count(channel.acksUncommitted)) acks not committed."
         }
         guard let consumers = channel.consumerCount else { return "the broker reports no statistics for it." }
-        return consumers == 0
-            ? "no consumer." : consumers == 1 ? "1 consumer." : "\(consumers.grouped) consumers."
+        return switch consumers {
+        case 0: "no consumer."
+        case 1: "1 consumer."
+        default: "\(consumers.grouped) consumers."
+        }
     }
 }
 
@@ -92,19 +95,21 @@ extension MessageStats {
 extension ChannelInfo {
     var unroutableRate: Double? { messageStats?.unroutableRate }
 
-    /// Publishes per second that get a nack; nil if there are none to speak of. No broker counts nacks: they are the
-    /// publishes that are neither confirmed nor waiting, by the counters and by the rates.
+    /// Publishes per second that get a nack; nil if that is at most a tenth of them. No broker counts nacks, so they
+    /// are estimated as the publishes that are neither confirmed nor waiting. The counters and the rates must both show
+    /// them.
     ///
-    /// RabbitMQ 4.3.6 can count a publish that is neither confirmed nor waiting yet. So the counters may lack the
-    /// publishes of one second, and always one.
+    /// RabbitMQ 4.3.6 can count a publish before it is confirmed or waiting. The counters may therefore differ by the
+    /// publishes of one second, or by at least one, without any nack.
     package var refusedRate: Double? {
         guard confirm == true, let publish = messageStats?.publish, let confirms = messageStats?.confirm,
-            let (published, confirmed) = both(publish.rate, confirms.rate),
-            let waiting = messagesUnconfirmed.map(Double.init),
-            Double(publish.value) - Double(confirms.value) > waiting + max(1, published),
-            published - confirmed - waiting > published / 10
+            let (publishRate, confirmRate) = both(publish.rate, confirms.rate),
+            let waiting = messagesUnconfirmed.map(Double.init)
         else { return nil }
-        return published - confirmed
+        let neverConfirmed = Double(publish.value) - Double(confirms.value)
+        let countersShowNacks = neverConfirmed > waiting + max(1, publishRate)
+        let ratesShowNacks = publishRate - confirmRate - waiting > publishRate / 10
+        return countersShowNacks && ratesShowNacks ? publishRate - confirmRate : nil
     }
 }
 

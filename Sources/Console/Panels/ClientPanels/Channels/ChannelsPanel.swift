@@ -15,7 +15,7 @@ package struct ChannelsPanel: ListPanel {
         guard let listed = state.monitor.channels.value?.items.first(where: { $0.name == ref.id.name }) else {
             return nil
         }
-        // Only the channel by itself has its consumers.
+        // Only the response for a single channel lists its consumers.
         guard let channel = state.monitor.detail.value?.channel, channel.name == listed.name else {
             return ObjectDetail(listed)
         }

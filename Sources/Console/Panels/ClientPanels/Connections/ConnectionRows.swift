@@ -6,7 +6,7 @@ enum ConnectionRows {
         .name("CONNECTION", 21, "the client's name, else its product and address", \.title),
         .text("USER", 10, 2, "the user it authenticated as", \.user).field("user", "the connected user"),
         .text("STATE", 8, 0, "running, flow (slowed down), blocked (memory or disk alarm), closing …", \.state)
-            .field("state", "running, flow, blocked, closing …").styled(.warning, if: isHeld),
+            .field("state", "running, flow, blocked, closing …").styled(.warning, if: isThrottled),
         .count("CHAN", 4, 1, "open channels", \.channels).field("channels", "channels open"),
         .number("FROM/s", 7, 3, "bytes received from the client per second", \.received?.rate)
             .field("received", "bytes received per second").written { Figures.octets($0.received?.rate) },
@@ -30,7 +30,7 @@ enum ConnectionRows {
             role: connection.state == "blocked" ? .warning : .dim)
     }
 
-    private static func isHeld(_ connection: ConnectionInfo) -> Bool {
+    private static func isThrottled(_ connection: ConnectionInfo) -> Bool {
         ["blocked", "blocking", "flow"].contains(connection.state)
     }
 
@@ -79,8 +79,8 @@ extension ObjectDetail {
         add("channels", connection.channels.map { "\($0.grouped) of \(connection.channelMax ?? 0)" })
         add("largest frame", connection.frameMax.map(Figures.bytes))
         add("heartbeat", connection.timeout.map { $0 == 0 ? "none" : "\($0) s" })
-        add("received", octets(connection.received))
-        add("sent", octets(connection.sent))
+        add("received", traffic(connection.received))
+        add("sent", traffic(connection.sent))
         add("sends waiting", connection.sendPending.map(\.grouped))
         let own = channels.filter { $0.connectionName == connection.name }
         if !own.isEmpty {
@@ -100,7 +100,7 @@ extension ObjectDetail {
         if case .object(let fields)? = capabilities { add(arguments: fields, "CLIENT CAPABILITIES") }
     }
 
-    private func octets(_ measured: Measured?) -> String? {
+    private func traffic(_ measured: Measured?) -> String? {
         measured.map { "\(Figures.bytes($0.value))  \(Figures.octets($0.rate))/s" }
     }
 }

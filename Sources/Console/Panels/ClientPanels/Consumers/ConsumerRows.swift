@@ -41,7 +41,8 @@ enum ConsumerRows {
 
     /// The limit in force; 0 for none. A prefetch does not limit a consumer with auto ack.
     private static func prefetch(_ consumer: ListedConsumer) -> Int? {
-        consumer.info.isLink ? nil : consumer.info.ackRequired == false ? 0 : consumer.info.prefetchCount
+        guard !consumer.info.isLink else { return nil }
+        return consumer.info.ackRequired == false ? 0 : consumer.info.prefetchCount
     }
 
     /// The time without an ack: "42s", ">42s", "-" if no ack is due, "–" if it is not known.
@@ -52,6 +53,9 @@ enum ConsumerRows {
         return consumer.info.ackRequired == false || consumer.unacked == 0 ? "-" : Figures.notProvided
     }
 
+    /// The description of a consumer mentions the time without an ack once it is this long.
+    private static let notableAckWait = Duration.seconds(15)
+
     private static func words(_ consumer: ListedConsumer) -> String {
         if consumer.info.active == false { return "waiting: another consumer is the single active one." }
         if consumer.info.isLink { return "an AMQP 1.0 link. Its queue's detail shows the client and the credit." }
@@ -61,7 +65,7 @@ enum ConsumerRows {
         }
         guard let unacked = consumer.unacked else { return "no statistics for its channel." }
         guard unacked > 0 else { return "nothing unacknowledged on its channel." }
-        guard let wait = consumer.ackWait, wait.length >= .seconds(15) else {
+        guard let wait = consumer.ackWait, wait.length >= notableAckWait else {
             return "\(unacked.grouped) unacked on its channel."
         }
         let noAck = "no ack for \(wait.isLowerBound ? "at least " : "")\(Figures.age(wait.length))"

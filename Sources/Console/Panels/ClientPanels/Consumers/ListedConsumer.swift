@@ -13,7 +13,7 @@ struct ListedConsumer: Sendable {
 
     /// The time in which a channel has had unacknowledged deliveries, and its ack counter has not changed.
     struct AckWait: Hashable, Sendable {
-        /// The ack counter.
+        /// The channel's ack counter during the wait.
         let acks: Int
         /// The first poll that saw this counter.
         let since: Duration
@@ -44,8 +44,8 @@ struct ListedConsumer: Sendable {
     /// The unacknowledged deliveries of its channel.
     var unacked: Int? { channel?.messagesUnacknowledged }
 
-    /// The consumer with its queue's time without an ack, if its own wait began before the first poll. The queues are
-    /// polled on every panel, the consumers only on theirs.
+    /// If the consumer's wait began before the first poll, extends it to its queue's time without an ack. The queues
+    /// are polled on every panel, but the consumers only on the Consumers panel.
     func withQueueClock(_ history: History) -> ListedConsumer {
         guard let wait = ackWait, wait.isLowerBound, let points = info.queue.map(history.queue),
             let (newest, lastAck) = both(points.last, points.lastAckTime), newest.ack != nil || newest.deliver != nil

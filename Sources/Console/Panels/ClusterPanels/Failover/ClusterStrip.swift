@@ -1,13 +1,19 @@
 import WarrenDrillModel
 import WarrenReports
 
-/// The boxes above the timeline of a remote cluster: who sees whom, and the probe or else how each state is known.
+/// The boxes above the timeline of a remote cluster. They show which nodes reach each other, and either the probe's
+/// results or the evidence for each node's state.
 enum ClusterStrip {
     /// The timeline under it needs this many rows.
     private static let minRest = 11
     /// The narrowest and the widest column of the matrix.
     private static let cellWidths = 9...18
     private static let answerWidth = 16
+    /// A panel with this many rows shows the strip even if all nodes are running.
+    private static let tallPanelRows = 32
+    private static let minColumns = 60
+    /// The columns that the second box needs beside the matrix.
+    private static let minSideColumns = 56
 
     /// Wide enough for the short names of the nodes.
     private static func cellWidth(_ state: any PanelContext) -> Int {
@@ -16,15 +22,14 @@ enum ClusterStrip {
         return min(max(widest, cellWidths.lowerBound), cellWidths.upperBound)
     }
 
-    /// Its height in a panel; 0 if it is not shown. A low panel has it only while there is something to see.
+    /// Its height in a panel; 0 if it is not shown. A short panel shows it only during a probe or a failure.
     static func height(_ state: any PanelContext, _ size: Size) -> Int {
         let cluster = state.monitor.cluster
         let probe = state.monitor.probe
         let rows = size.rows + state.coveredRows
-        let isNeeded = rows >= 32 || cluster.nodes.contains { $0.state != .running }
-        guard probe != nil || cluster.isAsked && cluster.nodes.count > 1 && isNeeded, size.columns >= 60 else {
-            return 0
-        }
+        let isNeeded = rows >= tallPanelRows || cluster.nodes.contains { $0.state != .running }
+        let showsCluster = cluster.isAsked && cluster.nodes.count > 1 && isNeeded
+        guard probe != nil || showsCluster, size.columns >= minColumns else { return 0 }
         let height = max(cluster.isAsked ? cluster.nodes.count : 0, probe?.nodes.count ?? 0, 1) + 4
         return rows - height >= minRest ? height : 0
     }
@@ -33,9 +38,12 @@ enum ClusterStrip {
         let cluster = state.monitor.cluster
         let size = canvas.size
         let wanted = 4 + answerWidth + cellWidth(state) * (cluster.nodes.count + 1)
-        let hasBoth = size.columns - wanted >= 56
-        let hasMatrix = cluster.isAsked && wanted <= size.columns && (hasBoth || state.monitor.probe == nil)
-        let split = !hasMatrix ? 0 : hasBoth ? wanted : size.columns
+        let hasBoth = size.columns - wanted >= minSideColumns
+        let matrixFits = cluster.isAsked && wanted <= size.columns
+        let probeTakesAllRoom = state.monitor.probe != nil && !hasBoth
+        let hasMatrix = matrixFits && !probeTakesAllRoom
+        let matrixWidth = hasBoth ? wanted : size.columns
+        let split = hasMatrix ? matrixWidth : 0
         if hasMatrix {
             canvas.draw(TitledBox("Connectivity"), in: Rect(column: 0, row: 0, columns: split, rows: size.rows)) {
                 drawMatrix(cluster, state, &$0)
@@ -44,9 +52,14 @@ enum ClusterStrip {
         guard split < size.columns else { return }
         let rest = Rect(column: split, row: 0, columns: size.columns - split, rows: size.rows)
         if let probe = state.monitor.probe {
-            let note =
-                probe.hasEnded
-                ? "ended" : state.refusal(of: .probe) == nil ? "\(state.keyName(of: .probe)) stops it" : nil
+            let note: String? =
+                if probe.hasEnded {
+                    "ended"
+                } else if state.refusal(of: .probe) == nil {
+                    "\(state.keyName(of: .probe)) stops it"
+                } else {
+                    nil
+                }
             canvas.draw(TitledBox("Probe: confirms through each node", note: note), in: rest) {
                 drawProbe(probe, state, &$0)
             }
@@ -152,9 +165,11 @@ enum ClusterStrip {
             canvas.put(TextWidth.cutMiddle(names.fit(node.name, 0), label - 1), .text, column: 0, row: row)
             for place in 0..<count where time(place + 1) > probe.start {
                 let gap = node.outages.last { $0.from < time(place + 1) && $0.to ?? .infinity > time(place) }
-                canvas.put(
-                    gap == nil ? "▅" : String(FailoverView.gapSign(state.glyphs)),
-                    gap == nil ? .confirm : gap?.to == nil ? .critical : .warning, column: label + place, row: row)
+                let cell: Phrase =
+                    if let gap {
+                        (String(FailoverView.gapSign(state.glyphs)), gap.to == nil ? .critical : .warning)
+                    } else { ("▅", .confirm) }
+                canvas.put(cell.text, cell.role, column: label + place, row: row)
             }
             let (word, role): (String, ThemeRole) =
                 switch node.shownOutage(until: probe.end) {
@@ -178,7 +193,7 @@ enum ClusterStrip {
 }
 
 extension ProbeReading.Line {
-    /// The outage that lasts, or else the longest one, in milliseconds.
+    /// The current outage, or else the longest one, in milliseconds.
     func shownOutage(until end: Double) -> (length: Double, isOver: Bool)? {
         if let last = outages.last, last.to == nil { return (end - last.from, false) }
         return outages.compactMap { outage in outage.to.map { $0 - outage.from } }.max().map { ($0, true) }

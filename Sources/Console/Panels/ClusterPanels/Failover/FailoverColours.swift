@@ -42,6 +42,9 @@ extension NodeLane.Phase {
 }
 
 extension FailoverTimeline.QueueLine {
+    /// A queue that still has no leader after this time is shown as critical.
+    private static let criticalLeaderlessMilliseconds = 100.0
+
     var outageRole: ThemeRole {
         switch outage {
         case .ended: .warning
@@ -52,7 +55,11 @@ extension FailoverTimeline.QueueLine {
     }
 
     var leadershipRole: ThemeRole {
-        guard let time = leaderlessTime else { return leader != nil ? .good : isLeaderUnknown ? .warning : .critical }
-        return !isLeaderUnknown && leader == nil && time.least >= 100 ? .critical : .warning
+        let hasNoLeader = leader == nil && !isLeaderUnknown
+        guard let time = leaderlessTime else {
+            if leader != nil { return .good }
+            return hasNoLeader ? .critical : .warning
+        }
+        return hasNoLeader && time.least >= Self.criticalLeaderlessMilliseconds ? .critical : .warning
     }
 }

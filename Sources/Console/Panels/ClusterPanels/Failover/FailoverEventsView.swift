@@ -21,7 +21,8 @@ enum FailoverEventsView {
         }
     }
 
-    /// The lines under the events that compare the present with the time before the incident. They take at most half the rows.
+    /// The lines under the events that compare the present with the time before the incident. They take at most half
+    /// the rows.
     static func aftermath(_ state: any PanelContext, in area: Rect) -> [String] {
         guard let text = state.monitor.aftermath.text, area.rows > 0, area.columns > 2 else { return [] }
         let limit = max(1, area.rows / 2)
@@ -84,7 +85,12 @@ enum FailoverEventsView {
         if isSelected { canvas.put(">", .key, column: 0, row: row) }
         canvas.put(offset, .dim, endingAt: isNarrow ? 8 : 9, row: row)
         let start = isNarrow ? 9 : 10
-        let room = width < 50 ? 10 : width < 100 ? 15 : 24
+        let room =
+            switch width {
+            case ..<50: 10
+            case ..<100: 15
+            default: 24
+            }
         let names = state.nodeNames
         canvas.put(TextWidth.cutMiddle(names.fit(event.subject, room), room), .text, column: start, row: row)
         let column = start + room + 1

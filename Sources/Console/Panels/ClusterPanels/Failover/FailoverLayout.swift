@@ -1,9 +1,9 @@
 /// The places of the parts of the Failover panel.
 ///
 /// The timeline and the events have a box each. A large panel adds the summary above them, and a wide one the replicas.
-/// A low panel has no boxes, and loses the queues' heading, the events and the lanes in this order. The headline, up to
-/// three queues and what is still safe are always shown. No place depends on the events, and a status line
-/// takes its rows from them alone, so the picture does not jump.
+/// A short panel has no boxes, and drops the queues' heading, the events and the lanes, in this order. The headline, up
+/// to three queues and what is still safe are always shown. The layout does not depend on the number of events, and a
+/// status line takes its rows from the events only, so nothing else moves.
 struct FailoverLayout: Hashable, Sendable {
     let summary: Rect?
     let timelineBox: Rect?
@@ -26,7 +26,7 @@ struct FailoverLayout: Hashable, Sendable {
     let cells: Range<Int>
     let words: Range<Int>
 
-    /// Maximum height of the bars, rows.
+    /// The maximum height of the bars, in rows.
     private static let maxQueueHeight = 9
     private static let summaryHeight = 5
 
@@ -88,8 +88,20 @@ struct FailoverLayout: Hashable, Sendable {
         events = eventsBox?.inset(columns: 1, rows: 1) ?? area(lower)
         replicas = split < columns ? area(lower, from: split) : nil
 
-        let labelWidth = columns < 50 ? 10 : columns < 70 ? 13 : columns < 110 ? 18 : columns < 170 ? 26 : 34
-        let wordWidth = columns < 50 ? 8 : columns < 110 ? 12 : 16
+        let labelWidth =
+            switch columns {
+            case ..<50: 10
+            case ..<70: 13
+            case ..<110: 18
+            case ..<170: 26
+            default: 34
+            }
+        let wordWidth =
+            switch columns {
+            case ..<50: 8
+            case ..<110: 12
+            default: 16
+            }
         label = margin..<margin + labelWidth
         words = columns - margin - wordWidth..<columns - margin
         cells = label.upperBound + 1..<max(label.upperBound + 2, words.lowerBound - 1)

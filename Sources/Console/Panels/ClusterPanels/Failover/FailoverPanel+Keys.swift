@@ -14,7 +14,9 @@ extension PanelContext {
         let name = "\(node.name) \(node.state == .crashed ? "down" : node.state.rawValue)"
         guard let since = node.since, node.state != .running else { return name }
         guard log.isPolled else { return "\(name) \(Figures.age(Duration(recorded: log.now - since)))" }
-        let isExact = node.notBefore.map { since - $0 < 3_000 } == true
+        // The state changed between two polls. Its age counts as exact if they were close together.
+        let maxUncertaintyMilliseconds = 3_000.0
+        let isExact = node.notBefore.map { since - $0 < maxUncertaintyMilliseconds } == true
         return "\(name) \(isExact ? "" : ">")\(Figures.wholeAge(max(.zero, viewedAt - Duration(recorded: since))))"
     }
 
@@ -38,9 +40,10 @@ extension PanelContext {
     /// Asks for confirmation of the action that repairs a node.
     func repair() -> [PanelEffect] {
         let nodes = monitor.cluster.nodes
-        let links = (monitor.faults.value?.links ?? []).filter { $0.isCut || $0.slowMilliseconds > 0 }
-        let isFaulty = { (name: String) in
-            nodes.contains { $0.name == name && !$0.isServing } || links.contains { $0.between.contains(name) }
+        let links = (monitor.faults.value?.links ?? []).filter(\.isCutOrSlow)
+        func isFaulty(_ name: String) -> Bool {
+            let isDown = nodes.contains { $0.name == name && !$0.isServing }
+            return isDown || links.contains { $0.between.contains(name) }
         }
         var name = faultTarget
         if panel == .failover, name.map({ !isFaulty($0) }) ?? true { name = nodes.map(\.name).first(where: isFaulty) }
@@ -96,16 +99,17 @@ extension FailoverPanel {
     /// Announces an incident in a status message, unless the Failover panel is open.
     package mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect] {
         let newest = state.monitor.clusterLog.incidents.last
-        guard let announced = announcedLoss else {
-            if !state.monitor.clusterLog.isEmpty { announcedLoss = newest?.at ?? -.infinity }
+        guard let announced = announcedIncidentAt else {
+            if !state.monitor.clusterLog.isEmpty { announcedIncidentAt = newest?.at ?? -.infinity }
             return []
         }
-        // The recording began again and has another clock.
-        if (newest?.at ?? -.infinity) < announced { announcedLoss = newest?.at ?? -.infinity }
-        // The consequences of a node's incident arrive in later answers: update the status message while it is on the screen.
+        // The recording has restarted, and its clock with it.
+        if (newest?.at ?? -.infinity) < announced { announcedIncidentAt = newest?.at ?? -.infinity }
+        // The consequences of a node's incident arrive in later answers: update the status message while it is on the
+        // screen.
         let isShown = lossStatus != nil && state.status == lossStatus
         guard let newest, !state.showsPast, newest.at > announced || isShown else { return [] }
-        announcedLoss = newest.at
+        announcedIncidentAt = newest.at
         guard state.panel != .failover else {
             lossStatus = nil
             return isShown ? [.status(nil)] : []
@@ -146,7 +150,8 @@ extension FailoverPanel {
             "\(state.keyName(of: .past)) earlier, \(state.keyName(of: .future)) later, \(state.keyName(of: .pause)) live"
         guard action != .pause else { return toggleFrozen(state.monitor) ? "Paused. \(keys)" : "Live again" }
         let moved = step(action == .past ? -1 : 1, state.monitor, width: FailoverView.cellCount(state.panelSize))
-        return moved ? keys : action == .past ? "No older data" : "Already live"
+        if moved { return keys }
+        return action == .past ? "No older data" : "Already live"
     }
 
     /// Opens the object of the selected event. For an incident it shows the timeline around it.

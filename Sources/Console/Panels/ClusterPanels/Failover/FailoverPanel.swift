@@ -52,16 +52,16 @@ package struct FailoverPanel: BackgroundPanel {
     /// How long the picture of a failure stays on the screen after its last change, before live data returns.
     static let holdTime = Duration.seconds(30)
 
-    /// A timeline that is held. Its figures and events go on.
+    /// A timeline whose window no longer moves. Its figures and events are still updated.
     package struct Frozen: Sendable {
         /// The recording at the time of freezing, continued since then.
         package var recording: ClusterLog
         /// The incident that it shows; nil for the last seconds before it froze.
         var incident: Incident?
-        /// How far the window was moved, milliseconds; negative if earlier.
+        /// How far the window was moved, in milliseconds; negative if earlier.
         var shift = 0.0
-        /// Whether it froze automatically, after it had shown the whole incident: then it follows a repair, and a new incident
-        /// or ``FailoverPanel/holdTime`` ends it.
+        /// Whether it froze automatically, after it had shown the whole incident. If so, it follows a repair, and a new
+        /// incident or ``FailoverPanel/holdTime`` ends it.
         var isAutomatic: Bool
         /// False if the user has asked for the incident itself.
         var showsRepair = true
@@ -76,9 +76,9 @@ package struct FailoverPanel: BackgroundPanel {
 
     /// The nodes into which this console injected faults.
     var faultedNodes: Set<String> = []
-    /// Time of the newest incident that was announced, or that happened before the console started; nil before the first
-    /// answer.
-    var announcedLoss: Double?
+    /// Time of the newest incident that was announced, or that happened before the console started; nil before the
+    /// first answer.
+    var announcedIncidentAt: Double?
     /// The status message that announced it.
     package var lossStatus: StatusMessage?
     package var part = Part.queues
@@ -90,18 +90,18 @@ package struct FailoverPanel: BackgroundPanel {
 
     package private(set) var frozen: Frozen?
     /// Time of the incident that the user has left for the live view.
-    private var seenLoss: Double?
-    /// Time of the newest incident or repair, and since when its picture has rested on the screen.
+    private var dismissedIncidentAt: Double?
+    /// Time of the newest incident or repair, and since when it has been on the screen undisturbed.
     private var rest: (change: Double, since: Duration)?
-    /// Whether the picture of that change has had its time.
+    /// Whether that change has been shown for ``holdTime``.
     private var hasExpired = false
 
     /// The recording that is drawn.
     package func recording(_ monitor: MonitorState) -> ClusterLog { frozen?.recording ?? monitor.clusterLog }
 
     /// The incident that is drawn unless a timeline is held; nil for live data.
-    private func dueLoss(_ recording: ClusterLog) -> Incident? {
-        recording.incidents.last.flatMap { $0.at == seenLoss || hasExpired ? nil : $0 }
+    private func dueIncident(_ recording: ClusterLog) -> Incident? {
+        recording.incidents.last.flatMap { $0.at == dismissedIncidentAt || hasExpired ? nil : $0 }
     }
 
     /// The time until live data returns by itself; nil if the user has chosen what is shown.
@@ -115,7 +115,7 @@ package struct FailoverPanel: BackgroundPanel {
         let recording = recording(monitor)
         return FailoverTimeline(
             recording, width: width, incident: frozen?.incident,
-            isLive: frozen.map { $0.incident == nil } ?? (dueLoss(recording) == nil),
+            isLive: frozen.map { $0.incident == nil } ?? (dueIncident(recording) == nil),
             focus: selection, shift: frozen?.shift ?? 0, showsRepair: frozen?.showsRepair ?? true)
     }
 
@@ -140,8 +140,8 @@ package struct FailoverPanel: BackgroundPanel {
     // MARK: Updates
 
     /// Updates the panel from the monitor. A frozen timeline is continued; a moving one freezes soon after an
-    /// incident, so that its confirms are kept. `isAtRest`: the picture is on the screen, and the user is not busy
-    /// with a dialog or the events.
+    /// incident, so that its confirms are kept. `isAtRest` means that the panel is on the screen, and the user is not
+    /// busy with a dialog or the events.
     package mutating func update(_ monitor: MonitorState, at now: Duration, isAtRest: Bool) {
         let recording = monitor.clusterLog
         if let selected = selection, !rows(monitor).contains(where: { $0.id == selected }) { selection = nil }
@@ -159,7 +159,7 @@ package struct FailoverPanel: BackgroundPanel {
                 frozen = nil
             }
         }
-        // The picture of a node that is still away keeps changing.
+        // While a node is unavailable the picture keeps changing, so the hold time does not start.
         let isLasting = recording.isPolled && recording.nodes.contains(where: \.isAway)
         let keepsChanging = isLasting && !hasExpired
         if rest?.change != change || !isAtRest || keepsChanging { rest = (change, now) }
@@ -167,27 +167,30 @@ package struct FailoverPanel: BackgroundPanel {
             frozen = nil
             hasExpired = true
         }
-        // A log that is built from polls has no confirms that it could lose.
-        guard frozen == nil, !recording.isPolled, let incident = dueLoss(recording),
+        // A log that is built from polls has no confirms to keep, so it is not frozen.
+        guard frozen == nil, !recording.isPolled, let incident = dueIncident(recording),
             recording.now - incident.at > FailoverWindow.after
         else { return }
         frozen = Frozen(recording: recording, incident: incident, isAutomatic: true)
     }
 
-    /// An earlier state shows its last incident for as long as it has the confirms of that time.
+    /// A past state shows its last incident for this long, while it still has the confirms of that time.
+    private static let pastIncidentMilliseconds = 55_000.0
+
+    /// Updates the panel for a past state.
     mutating func lookBack(_ monitor: MonitorState) {
         let recording = monitor.clusterLog
         frozen = nil
         rest = nil
-        hasExpired = recording.incidents.last.map { recording.now - $0.at > 55_000 } == true
+        hasExpired = recording.incidents.last.map { recording.now - $0.at > Self.pastIncidentMilliseconds } == true
     }
 
     // MARK: Time
 
     /// Freezes the timeline, or returns to the live view; returns whether it is frozen now.
     mutating func toggleFrozen(_ monitor: MonitorState) -> Bool {
-        guard frozen == nil, dueLoss(monitor.clusterLog) == nil else {
-            seenLoss = monitor.clusterLog.incidents.last?.at
+        guard frozen == nil, dueIncident(monitor.clusterLog) == nil else {
+            dismissedIncidentAt = monitor.clusterLog.incidents.last?.at
             frozen = nil
             return false
         }
@@ -196,7 +199,7 @@ package struct FailoverPanel: BackgroundPanel {
     }
 
     private mutating func freeze(_ monitor: MonitorState) {
-        frozen = Frozen(recording: monitor.clusterLog, incident: dueLoss(monitor.clusterLog), isAutomatic: false)
+        frozen = Frozen(recording: monitor.clusterLog, incident: dueIncident(monitor.clusterLog), isAutomatic: false)
     }
 
     /// Moves the window by half its width, earlier or later; returns whether there is anything to show.
@@ -219,7 +222,7 @@ package struct FailoverPanel: BackgroundPanel {
         return true
     }
 
-    /// How far back the window can be moved, milliseconds.
+    /// How far back the window can be moved, in milliseconds.
     private static let reach = Double(ClusterTimeline.secondsMax) * 1_000
 
     package mutating func show(_ incident: Incident, _ monitor: MonitorState) {
@@ -264,7 +267,7 @@ package struct FailoverPanel: BackgroundPanel {
 
     package mutating func select(_ id: QueueID) { selection = id }
 
-    /// The queue that actions are about.
+    /// The queue to which actions apply.
     package func target(_ monitor: MonitorState) -> QueueID? {
         selection ?? recording(monitor).defaultFocus?.id ?? rows(monitor).first?.id
     }

@@ -58,7 +58,15 @@ extension FailoverView {
         }
         let seen = timeline.queues.first { $0.id == row.id }
         let look: ThemeRole =
-            seen?.wasDown == true ? .critical : isSelected && !state.isSnapshot ? .title : row.isWatched ? .text : .dim
+            if seen?.wasDown == true {
+                .critical
+            } else if isSelected, !state.isSnapshot {
+                .title
+            } else if row.isWatched {
+                .text
+            } else {
+                .dim
+            }
         let pen = layout.label.lowerBound + canvas.put(label.name, look, column: layout.label.lowerBound, row: line)
         canvas.put(label.type, .dim, column: pen + 1, row: line, width: max(0, layout.label.upperBound - pen - 1))
         guard let seen else {
@@ -121,7 +129,7 @@ extension FailoverView {
             }
             mark(leaderless, gapSign(state.glyphs), seen.leader == nil ? .critical : .warning)
         }
-        // Also a queue without publishers: its confirms show no gap.
+        // This also marks a queue without publishers, whose confirms show no gap.
         if seen.wasDown { mark(leaderless, "×", .critical) }
     }
 

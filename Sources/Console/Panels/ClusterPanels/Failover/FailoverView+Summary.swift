@@ -19,7 +19,7 @@ extension FailoverView {
         canvas.draw(TitledBox("Safety"), in: part(second, area.columns)) { drawSafe(state, &$0) }
     }
 
-    /// Whose messages are counted. Those of the applications never are.
+    /// Whose messages are counted. The messages of applications are never counted.
     private static func counted(_ state: any PanelContext) -> (title: String, owner: String) {
         state.monitor.recordsTimeline ? ("Demo's checked messages", "demo") : ("Probe's messages", "probe")
     }
@@ -55,7 +55,8 @@ extension FailoverView {
         let isBack = !down.isEmpty && down.allSatisfy { $0.leader != nil }
         let waited = others.filter { $0.outage.gap != nil || $0.leaderlessTime != nil }
         let isMeasured = !others.contains { $0.outage == .notMeasured }
-        let none = timeline.incident == nil ? Figures.notProvided : isMeasured ? "none" : "not measured"
+        let noOutage = isMeasured ? "none" : "not measured"
+        let none = timeline.incident == nil ? Figures.notProvided : noOutage
         let isUnknown = timeline.queues.contains { $0.isPartlyUnobserved || $0.isLeaderUnknown }
         let downLabel = isBack ? "was down" : "down"
         return [
@@ -74,7 +75,7 @@ extension FailoverView {
         }
     }
 
-    /// Draws what each node is for each queue now.
+    /// Draws the current role of each node in each queue.
     static func drawReplicas(
         _ rows: [FailoverPanel.Row], _ state: any PanelContext, in area: Rect, _ canvas: inout Canvas
     ) {

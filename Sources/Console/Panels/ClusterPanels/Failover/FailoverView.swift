@@ -46,7 +46,6 @@ enum FailoverView {
         if layout.safe.rows > 0 { canvas.draw(in: layout.safe) { drawSafe(state, &$0) } }
     }
 
-    /// The layout at a size.
     static func layout(
         _ state: any PanelContext, _ size: Size, _ timeline: FailoverTimeline, _ queues: Int
     ) -> FailoverLayout {
@@ -66,7 +65,7 @@ enum FailoverView {
         }
     }
 
-    /// Which time the picture shows if not the present, and how the present returns.
+    /// The note that says how to return to live data; nil while live data is shown.
     private static func mode(_ timeline: FailoverTimeline, _ state: any PanelContext) -> String? {
         guard !state.isSnapshot, !state.showsPast, !timeline.isLive || state.failover.frozen != nil else {
             return nil
@@ -136,7 +135,7 @@ enum FailoverView {
         let room = max(8, width - 56)
         let name = TextWidth.cutMiddle(state.nodeNames.fit(node, room), room)
         let back = state.failover.recording(state.monitor).events.first {
-            $0.at > incident.at && $0.node == node && ($0.kind == .nodeServing || $0.kind == .healed)
+            $0.at > incident.at && $0.node == node && [.nodeServing, .healed].contains($0.kind)
         }
         // A poll sees the return later than it happened.
         let end = back.map {
@@ -183,8 +182,17 @@ enum FailoverView {
     /// Fills a canvas with what is still safe.
     static func drawSafe(_ state: any PanelContext, _ canvas: inout Canvas) {
         let safe = state.monitor.stillSafe
-        let isStopped = safe.total > 1 && state.monitor.cluster.lacksMajority || !safe.inMinority.isEmpty
-        let role: ThemeRole = isStopped ? .critical : safe.isSafe || safe.total <= 1 ? .text : .warning
+        let isCluster = safe.total > 1
+        let lacksMajority = isCluster && state.monitor.cluster.lacksMajority
+        let isStopped = lacksMajority || !safe.inMinority.isEmpty
+        let role: ThemeRole =
+            if isStopped {
+                .critical
+            } else if isCluster, !safe.isSafe {
+                .warning
+            } else {
+                .text
+            }
         let names = state.nodeNames
         let sentence = names.fit(safe.sentence, canvas.size.columns * canvas.size.rows)
         let fits = TextWidth.wrap(sentence, canvas.size.columns).count <= canvas.size.rows
@@ -202,13 +210,20 @@ enum FailoverView {
             column: layout.label.lowerBound,
             row: row)
         let isMeasured = timeline.queues.contains(where: \.isMeasured)
-        let title = isMeasured ? timeline.isLive ? "CONFIRMS" : "OUTAGE" : timeline.isLive ? "LEADER" : "NO LEADER"
+        let title =
+            switch (isMeasured, timeline.isLive) {
+            case (true, true): "CONFIRMS"
+            case (true, false): "OUTAGE"
+            case (false, true): "LEADER"
+            case (false, false): "NO LEADER"
+            }
         canvas.put(title, .header, endingAt: layout.words.upperBound, row: row)
         // Keep the labels ten cells apart.
         let apart = 10.0 * window.cell
         let steps = [100.0, 200, 500, 1_000, 2_000, 5_000, 10_000, 20_000, 50_000, 100_000, 200_000, 600_000]
         let step = steps.first { $0 >= apart } ?? apart
-        let origin = timeline.isLive ? "now" : window.origin > timeline.incident?.at ?? .infinity ? "repair" : "0"
+        let showsRepair = window.origin > (timeline.incident?.at ?? .infinity)
+        let origin = if timeline.isLive { "now" } else if showsRepair { "repair" } else { "0" }
         var end = 0
         var tick = (((window.start - window.origin) / step).rounded(.up)) * step
         while tick <= window.end - window.origin {

@@ -80,7 +80,7 @@ extension NodeFault {
         }
     }
 
-    /// The same while it happens, capitalised.
+    /// The capitalised verb for a fault in progress.
     fileprivate var inProgress: String {
         switch self {
         case .crash: "Crashing"
@@ -94,8 +94,12 @@ extension NodeFault {
     }
 }
 
+extension FaultState.Link {
+    var isCutOrSlow: Bool { isCut || slowMilliseconds > 0 }
+}
+
 extension LinkFault {
-    /// While it happens, capitalised.
+    /// The capitalised verb for a fault in progress.
     fileprivate var inProgress: String {
         switch self {
         case .cut: "Cutting"

@@ -1,4 +1,4 @@
-/// The menu of faults for a node: ←→ choose the node; its key, or ↑↓ and Enter, choose the fault.
+/// The menu of faults for a node. ←→ choose the node. A fault is chosen with its key, or with ↑↓ and Enter.
 package struct FaultMenu: PanelDialog {
     package struct Choice: Hashable, Sendable {
         package var key: Key
@@ -8,7 +8,7 @@ package struct FaultMenu: PanelDialog {
         package var reason: String?
     }
 
-    /// Polled from the choice of a fault on, because the timeline must show the time before the incident too.
+    /// Polled as soon as the menu opens, because the timeline must show the time before the incident too.
     package static let resources: Set<Resource> = [.timeline]
 
     package let nodes: [ClusterNode]
@@ -43,7 +43,7 @@ package struct FaultMenu: PanelDialog {
         let isDown = [.crashed, .down, .stopped].contains(node.state)
         let isPaused = node.state == .paused
         let down = isDown ? "it is down" : nil
-        let faultyLinks = links.filter { $0.between.contains(name) && ($0.isCut || $0.slowMilliseconds > 0) }
+        let faultyLinks = links.filter { $0.between.contains(name) && $0.isCutOrSlow }
         let others = nodes.filter { $0.name != name }.map(\.name)
         let alone = others.isEmpty ? "there is no other node" : nil
         var choices = [
@@ -63,7 +63,7 @@ package struct FaultMenu: PanelDialog {
                 reason: faultyLinks.isEmpty ? "its links are ok" : nil),
             Choice(key: "r", words: "restart", fault: .node(name, .restart)),
         ]
-        // Keys of rows: 1, 2 … cut the link to the first, second … other node; 5, 6 … slow it.
+        // The keys 1 to 4 cut the links to the other nodes, in their order. The keys 5 to 8 slow them.
         for (place, other) in others.prefix(Self.cutKeys.count).enumerated() {
             let link = faultyLinks.first { $0.between.contains(other) }
             let isCut = link?.isCut == true
@@ -101,7 +101,7 @@ package struct FaultMenu: PanelDialog {
         canvas.putDialog(title, lines, badge: state.contextBadge)
     }
 
-    /// Keys need no delay at the beginning, because the chosen fault must still be confirmed.
+    /// Keys are accepted as soon as the menu opens, because the chosen fault must still be confirmed.
     package func handle(_ key: Key, _ state: any PanelContext) -> [PanelEffect] {
         if key.closesMenu { return [.dialog(nil)] }
         if let choice = key == .enter ? choices[cursor] : choices.first(where: { $0.key == key }) {

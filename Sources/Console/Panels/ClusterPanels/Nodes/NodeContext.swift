@@ -22,7 +22,7 @@ package struct NodeContext: Hashable, Sendable {
     private var lags: [String: Int] = [:]
     private var faults: [FaultState.Link]?
     package private(set) var injectsFaults = false
-    /// The nodes of which some link is not known to work.
+    /// The nodes that have a link that is not known to work.
     private var unconfirmed: Set<String> = []
     /// Whether all queues were counted: no filter and no missing permission hides any.
     package private(set) var isWhole = true
@@ -39,7 +39,11 @@ package struct NodeContext: Hashable, Sendable {
             for (node, entries) in queue.lag { lags[node] = max(lags[node] ?? 0, entries) }
         }
         injectsFaults = monitor.injectsFaults
-        faults = injectsFaults ? monitor.faults.value?.links : cluster.isAsked ? cluster.cutLinks : nil
+        if injectsFaults {
+            faults = monitor.faults.value?.links
+        } else if cluster.isAsked {
+            faults = cluster.cutLinks
+        }
         unconfirmed = Set(cluster.unconfirmedLinks.joined()).union(cluster.nodes.filter { !$0.isServing }.map(\.name))
     }
 
@@ -79,14 +83,14 @@ package struct NodeContext: Hashable, Sendable {
     /// Its links that are cut or slow, as text; empty if there are none, nil if that is unknown.
     func faultyLinks(of node: String) -> [String]? {
         faults.map { links in
-            links.filter { $0.between.contains(node) && ($0.isCut || $0.slowMilliseconds > 0) }.map { link in
+            links.filter { $0.between.contains(node) && $0.isCutOrSlow }.map { link in
                 let other = link.between.first { $0 != node } ?? node
                 return link.isCut ? "cut \(other)" : "slow \(other)"
             }
         }
     }
 
-    /// The same as one text; "ok" without any, unless the node is down.
+    /// Its faulty links as one text; "ok" if it has none and is not down.
     func linkWords(of node: NodeInfo) -> String? {
         guard let links = faultyLinks(of: node.name) else { return nil }
         guard links.isEmpty else { return links.joined(separator: ", ") }

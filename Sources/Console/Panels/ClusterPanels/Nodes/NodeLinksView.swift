@@ -1,4 +1,5 @@
-/// The links between the nodes as a matrix under their list: whole, down with a node, cut or slow. Shown if the endpoint reports them.
+/// The links between the nodes as a matrix under the list of nodes. Each link is ok, down, cut or slow. The matrix is
+/// shown if the endpoint reports its links.
 enum NodeLinksView {
     /// Maximum number of nodes: more do not fit side by side, and the list has a column for links too.
     private static let maxNodes = 9

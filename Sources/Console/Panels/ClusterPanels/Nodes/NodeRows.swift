@@ -26,6 +26,29 @@ package struct ListedNode: Sendable {
 
 /// Nodes as rows of a list.
 package enum NodeRows {
+    /// A condition of a node that needs attention. The raw value is its name on the screen.
+    package enum Alarm: String, Sendable {
+        case memory, disk, partition
+
+        /// The alarms that a node reports.
+        package static func all(of node: NodeInfo) -> [Alarm] {
+            var alarms: [Alarm] = []
+            if node.memAlarm == true { alarms.append(.memory) }
+            if node.diskFreeAlarm == true { alarms.append(.disk) }
+            if !node.partitions.isEmpty { alarms.append(.partition) }
+            return alarms
+        }
+
+        /// Whether the broker blocks all publishers while the alarm lasts.
+        package var blocksPublishers: Bool { self != .partition }
+
+        /// "memory alarm", "disk alarm" or "partition".
+        package var title: String { self == .partition ? rawValue : "\(rawValue) alarm" }
+    }
+
+    /// A node that uses more than this share of its memory limit is shown with a warning.
+    package static let highMemoryShare = 0.8
+
     package static let columns: [Column<ListedNode>] = [
         .name("NODE", 16, "the node's name", \.info.name).field("name", "the node's full name"),
         .field("type", "disc or ram", text: \.info.type),
@@ -56,7 +79,7 @@ package enum NodeRows {
             .field("memory", "memory in use")
             .written { "\(Figures.bytes($0.info.memUsed))/\(Figures.bytes($0.info.memLimit))" },
         .meter("USED", 12, 5, "memory in use, as a share of the limit") { share($0.info) }
-            .styled(.warning) { share($0.info) ?? 0 > 0.8 },
+            .styled(.warning) { share($0.info) ?? 0 > highMemoryShare },
         .bytes("DISK", 6, 6, "free space on its data disk", \.info.diskFree).field("disk", "disk space free"),
         .count("UP", 5, 7, "time since it started", \.info.uptime)
             .written { Figures.age($0.info.uptime.map { .milliseconds($0) }) },
@@ -86,11 +109,19 @@ package enum NodeRows {
 
     package static func row(_ info: NodeInfo, _ context: NodeContext) -> Row<ListedNode> {
         let node = ListedNode(info: info, context: context)
-        let role = node.state?.role ?? .text
+        let stateRole = node.state?.role ?? .text
         let hasFaults = node.faultyLinks?.isEmpty == false
-        return Row(
-            .node(info.name), node, words: "\(info.name): \(NodeWords.text(info, context))",
-            role: !alarms(info).isEmpty ? .critical : role != .text ? role : hasFaults ? .warning : .dim)
+        let role: ThemeRole =
+            if !alarms(info).isEmpty {
+                .critical
+            } else if stateRole != .text {
+                stateRole
+            } else if hasFaults {
+                .warning
+            } else {
+                .dim
+            }
+        return Row(.node(info.name), node, words: "\(info.name): \(NodeWords.text(info, context))", role: role)
     }
 
     /// A count of queues, with "+" if not all queues are loaded.
@@ -98,12 +129,8 @@ package enum NodeRows {
         Figures.count(count) + (context.isWhole ? "" : "+")
     }
 
-    package static func alarms(_ node: NodeInfo) -> [String] {
-        [
-            node.memAlarm == true ? "memory" : nil, node.diskFreeAlarm == true ? "disk" : nil,
-            node.partitions.isEmpty ? nil : "partition",
-        ].compactMap { $0 }
-    }
+    /// The names of a node's alarms.
+    package static func alarms(_ node: NodeInfo) -> [String] { Alarm.all(of: node).map(\.rawValue) }
 
     /// Its alarms as text: "-" for none, "–" if the broker gives no figures of it.
     package static func alarmText(_ node: NodeInfo) -> String {
@@ -153,7 +180,7 @@ package enum NodeWords {
         if !node.partitions.isEmpty {
             return "cannot reach \(node.partitions.joined(separator: ", ")): the cluster is partitioned."
         }
-        if let share = NodeRows.share(node), share > 0.8 {
+        if let share = NodeRows.share(node), share > NodeRows.highMemoryShare {
             return "memory is at \(Figures.percent(share)) % of the limit at which publishers are blocked."
         }
         if context.state(of: node) == .draining {
@@ -185,7 +212,7 @@ extension NodeInfo {
 }
 
 extension MonitorState {
-    /// The list of nodes, and by their names alone the nodes that only other answers have shown.
+    /// The list of nodes. Nodes that are known only from other responses are added with just their names.
     package var listedNodes: Sample<[NodeInfo]> {
         let others = cluster.nodes.filter { node in nodes.value?.contains { $0.name == node.name } != true }
         guard cluster.isAsked, !others.isEmpty else { return nodes }

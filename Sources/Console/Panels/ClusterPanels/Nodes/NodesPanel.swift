@@ -26,7 +26,7 @@ package struct NodesPanel: ListPanel {
         return detail
     }
 
-    /// Only RabbitMQ tells what uses its memory. A node that is away would let the request hang.
+    /// Only RabbitMQ reports what uses its memory. The request would hang for a node that is unavailable.
     package static func request(_ ref: ObjectRef, _ state: any PanelContext) -> DetailTarget? {
         let monitor = state.monitor
         guard monitor.capabilities?.product == .rabbitMQ, !monitor.isRecorded,
@@ -51,7 +51,7 @@ package struct NodesPanel: ListPanel {
         ]
     }
 
-    /// The memory of every node stands on one scale, so that the odd one shows.
+    /// Charts the memory of all nodes on one scale, so that an outlier stands out.
     package static func preview(_ ref: ObjectRef, _ state: any PanelContext) -> Preview {
         let names = state.nodeNames
         let series = state.list.rows.prefix(ThemeRole.series.count).enumerated().map {

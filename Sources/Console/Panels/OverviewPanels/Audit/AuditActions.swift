@@ -32,7 +32,7 @@ extension PanelContext {
 }
 
 extension Mutation {
-    /// Makes the changes that close the path of a finding.
+    /// Makes the changes that prevent the loss that a finding describes.
     static func fix(_ finding: Finding) -> Mutation {
         var mutation = fix(finding.rule.rawValue, of: finding.subject.title, finding.subject.id, by: finding.changes)
         mutation.removes = AuditResults.Item(content: .finding(finding)).ref

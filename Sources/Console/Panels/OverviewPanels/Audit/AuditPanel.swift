@@ -1,7 +1,7 @@
 import WarrenAudit
 import WarrenDrillModel
 
-/// The paths on which messages can be lost, with the changes that close them.
+/// The paths on which messages can be lost, with the changes that prevent the loss.
 package struct AuditPanel: ListPanel {
     package static let title = PanelTitle(
         tab: "Audit", summary: "where messages can be lost, and the change that prevents it")
@@ -36,7 +36,12 @@ package struct AuditPanel: ListPanel {
         add("\(finding.severity.rawValue.capitalizedFirst): \(finding.loss)\(grade)", finding.severity.role)
         for (place, step) in finding.path.steps.enumerated() {
             let id = ObjectID(vhost: ref.id.vhost, name: step.name)
-            let opens: ObjectRef? = step.kind == .queue ? .queue(id) : step.kind == .exchange ? .exchange(id) : nil
+            let opens: ObjectRef? =
+                switch step.kind {
+                case .queue: .queue(id)
+                case .exchange: .exchange(id)
+                default: nil
+                }
             let arrow =
                 place == 0
                 ? ""
@@ -95,11 +100,23 @@ private let auditColumns: [Column<AuditResults.Item>] = [
 ]
 
 extension Severity {
-    var role: ThemeRole { self == .critical ? .critical : self == .warning ? .warning : .text }
+    var role: ThemeRole {
+        switch self {
+        case .critical: .critical
+        case .warning: .warning
+        case .note: .text
+        }
+    }
 }
 
 extension Grade {
-    fileprivate var role: ThemeRole { self == .f ? .critical : self == .c || self == .d ? .warning : .good }
+    fileprivate var role: ThemeRole {
+        switch self {
+        case .f: .critical
+        case .c, .d: .warning
+        case .a, .b: .good
+        }
+    }
 }
 
 extension AuditResults.Item {

@@ -1,8 +1,8 @@
 import WarrenAudit
 
-/// An audit, and the rows that the panel lists of it.
+/// An audit, and the rows that the panel lists for it.
 struct AuditResults: Sendable {
-    /// A row.
+    /// A row of the Audit panel.
     struct Item: Sendable {
         enum Content: Sendable {
             case finding(Finding)
@@ -27,20 +27,22 @@ struct AuditResults: Sendable {
         }
     }
 
-    /// So many findings of one rule are listed, and so many safe queues. The rows are made anew every second.
+    /// The most findings of one rule, and the most safe queues, that are listed. The rows are rebuilt every second.
     static let maxOfAKind = 200
 
     /// The overview audits a broker by itself only up to this number of queues.
     private static let maxQueuesUnasked = 1_000
 
-    /// It reads every queue and binding, which takes RabbitMQ seconds for 10,000. The monitor then asks less often.
+    /// An audit reads every queue and binding, which takes RabbitMQ seconds for 10,000 queues. The monitor then polls
+    /// less often.
     static let list = PolledList<AuditResults>(
         "audit", rowCount: { $0.page.itemCount },
         fetch: { endpoint, vhost throws(EndpointError) in
             AuditResults(AuditReport(try await BrokerSnapshot.read(endpoint, vhost: vhost)))
         })
 
-    /// The number of critical findings, for the overview; nil on a broker that is too large to audit without being asked.
+    /// The number of critical findings, for the overview; nil on a broker that is too large to audit without being
+    /// asked.
     static let risks = PolledList<Int?>("audit risks", minInterval: .seconds(30)) {
         endpoint, vhost throws(EndpointError) in
         guard try await endpoint.overview().objectTotals.queues ?? .max <= maxQueuesUnasked else { return nil }
@@ -89,7 +91,8 @@ extension AuditReport {
 }
 
 extension MonitorState {
-    /// The critical findings of the newest audit, whether the overview or the Audit panel has made it; nil if there is none.
+    /// The critical findings of the newest audit, whether the overview or the Audit panel has made it; nil if there is
+    /// none.
     var criticalRisks: (count: Int, sampledAt: Duration)? {
         let own = self[AuditResults.risks]
         let panel = self[AuditResults.list]

@@ -1,6 +1,6 @@
 import WarrenReports
 
-/// Every problem with its evidence and its remedies, also the muted ones, and what was not checked.
+/// Every problem with its evidence and its remedies, including the muted ones, and what was not checked.
 package struct DiagnosisPanel: ListPanel {
     package static let title = PanelTitle(tab: "Diagnosis", summary: "what is wrong and why, and what was not checked")
     package static let actions = PanelActions(both: [.mute] + remedies)
@@ -34,8 +34,8 @@ package struct DiagnosisPanel: ListPanel {
         guard state.list.target != nil else { return noTarget }
         guard remedies.contains(action) else { return nil }
         let helps = state.selectedProblem?.remedies.contains { $0.action?.action == action } == true
-        return helps && (action != .closeConnection || !state.clientsAtFault.isEmpty)
-            ? nil : "that action does not fix this problem"
+        let lacksClient = helps && action == .closeConnection && state.clientsAtFault.isEmpty
+        return helps && !lacksClient ? nil : "that action does not fix this problem"
     }
 
     package mutating func perform(_ action: Action, _ state: any PanelContext) -> [PanelEffect]? {
@@ -64,9 +64,11 @@ private struct ListedProblem: Sendable, Encodable {
     var place = 0
     let level, kind, name, vhost, age, words: String
     let role: ThemeRole
+    /// Nil for a muted problem, and for something that was not checked.
+    var severity: Problem.Severity?
 
     /// The level as the screen names it.
-    var levelWord: String { Problem.Severity(rawValue: level)?.word ?? level }
+    var levelWord: String { severity?.word ?? level }
 
     private enum CodingKeys: CodingKey { case level, kind, name, vhost, words }
 
@@ -80,7 +82,7 @@ private struct ListedProblem: Sendable, Encodable {
                         name: (problem.key == line.problem.key ? "" : "└ ") + problem.title,
                         vhost: problem.subject.vhost,
                         age: problem.age(at: state.viewedAt) ?? "", words: problem.summary,
-                        role: isMuted ? .dim : severity.role)
+                        role: isMuted ? .dim : severity.role, severity: isMuted ? nil : severity)
                 }
             }
         }
@@ -133,7 +135,7 @@ extension Remedy.Action {
 }
 
 extension PanelContext {
-    /// The problem of a row with its effects; nil if the row is no problem, or if that has ended.
+    /// The problem of a row with its effects; nil if the row is not a problem, or if the problem has ended.
     package func problem(at ref: ObjectRef) -> Verdict.Line? {
         ref.panel == .diagnosis ? problems.lines[ref] : nil
     }
@@ -149,7 +151,7 @@ extension PanelContext {
         return problem(at: problems[ref].first?.ref ?? ref)
     }
 
-    /// The clients whose connections the selected problem says to close.
+    /// The clients whose connections should be closed to fix the selected problem.
     var clientsAtFault: [Client] {
         guard panel == .overview || panel == .diagnosis, targetObject?.panel != .channels,
             let cause = selectedProblem?.problem.cause,

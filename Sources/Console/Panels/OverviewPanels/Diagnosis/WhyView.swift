@@ -3,6 +3,7 @@ import WarrenReports
 /// The answer to "why?": the evidence for a problem, what will happen, what can be done, and a chart.
 struct WhyView {
     private static let chartRows = 5...14
+    private static let maxListedEffects = 100
 
     private(set) var detail = ObjectDetail()
     private let state: any PanelContext
@@ -38,7 +39,9 @@ struct WhyView {
         detail.head("EVIDENCE")
         for sentence in cause.evidence { add(sentence) }
         if !line.effects.isEmpty { detail.head("EFFECTS") }
-        for effect in line.effects.prefix(100) { add(effect.sentence, effect.severity.role, opens: effect.ref) }
+        for effect in line.effects.prefix(Self.maxListedEffects) {
+            add(effect.sentence, effect.severity.role, opens: effect.ref)
+        }
         if let outlook = cause.outlook {
             detail.head("WHAT WILL HAPPEN")
             add(outlook)
@@ -59,7 +62,7 @@ struct WhyView {
         detail.lines += lines.enumerated().map { .row($1, role, $0 == 0 ? opens.map { .init(opens: $0) } : nil) }
     }
 
-    /// Adds a remedy, after its key if that works here.
+    /// Adds a remedy. Its key is shown in front of it if the action is available.
     private mutating func add(_ text: String, key action: Action?) {
         let key =
             action.flatMap { state.isSnapshot || state.refusal(of: $0) != nil ? nil : state.keyName(of: $0) } ?? "·"
@@ -68,7 +71,7 @@ struct WhyView {
         detail.lines += lines.enumerated().map { .row(TextWidth.padRight($0 == 0 ? key : "", indent) + $1, .text, nil) }
     }
 
-    /// The words come first, so a low screen has no chart.
+    /// The text takes priority, so a short screen has no chart.
     private var chartHeight: Int {
         let room = state.panelSize.rows - detail.lines.count - 2
         return chart == nil || room < Self.chartRows.lowerBound ? 0 : min(room, Self.chartRows.upperBound)
@@ -92,7 +95,7 @@ struct WhyView {
         let line = Plot.Line(chart.figure.rawValue, chart.values.last ?? nil, chart.figure.role) { count in
             (0..<count).map { chart.values.isEmpty ? nil : chart.values[$0 * chart.values.count / count] }
         }
-        // The chart has a span of its own, so the ages on the axis are shares of that.
+        // The chart has its own time span, so the ages on the axis are scaled to it.
         let axis = TimeAxis(span: .minute, marks: []) {
             state.clock.time(
                 state.monitor.wallClock + chart.end - (chart.end - chart.start) * ($0 / ChartSpan.minute.length))

@@ -11,7 +11,7 @@ package struct DrillReports: Sendable {
     }
 
     package var entries = Drill.allCases.map { Entry(drill: $0) }
-    /// The drill that runs or begins next, and whether on the console's broker.
+    /// The drill that runs or begins next, and whether it uses the console's broker.
     package var running: (drill: Drill, isHere: Bool)?
     var isStopping = false
 
@@ -23,7 +23,7 @@ extension PanelContext {
 }
 
 extension PanelEffect {
-    /// The report of the running drill, so far or at its end.
+    /// Stores the partial or final report of the running drill.
     static func drilled(_ report: DrillReport) -> PanelEffect {
         DrillsPanel.update { own, _ in
             guard let isHere = own.reports.running?.isHere,

@@ -56,7 +56,7 @@ package struct DrillsPanel: ListPanel, BackgroundPanel {
         return detail
     }
 
-    /// While a drill runs, its newest lines matter.
+    /// While a drill runs, the preview shows the end of its report.
     package static func preview(_ ref: ObjectRef, _ state: any PanelContext) -> Preview {
         Preview(detail: detail(ref, state), showsEnd: state.drills[ref]?.report.map { $0.verdict == nil } == true)
     }
@@ -79,7 +79,8 @@ private let drillColumns: [Column<DrillReports.Entry>] = [
     .number("TIME", 5, 2, "how long it ran", \.report?.seconds)
         .written { Figures.age($0.report.map { .seconds($0.seconds) }) },
     .text("RAN ON", 11, 1, "this broker, or a throw-away cluster") {
-        $0.report == nil ? "" : $0.isHere ? "this broker" : "throw-away"
+        guard $0.report != nil else { return "" }
+        return $0.isHere ? "this broker" : "throw-away"
     },
     .text("CLAIM", 60, 3, "what it tests", \.drill.claim).styled(.dim),
 ]

@@ -21,7 +21,7 @@ package struct EventsPanel: ListPanel, BackgroundPanel {
             }
         })
 
-    /// An event with a name that stays while others come and go.
+    /// An event with a number that does not change when other events are added or dropped.
     fileprivate struct Entry: Sendable, Encodable {
         let number: Int
         let event: LoggedEvent

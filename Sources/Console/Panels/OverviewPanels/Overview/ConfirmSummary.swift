@@ -1,10 +1,10 @@
-/// What the channels tell about publisher confirms. Publishes and confirms are compared on confirming channels only.
+/// What the channels report about publisher confirms. Publishes and confirms are compared on confirming channels only.
 struct ConfirmSummary: Sendable {
     /// Channels in confirm mode, and their confirms per second.
     private(set) var confirming = 0
     private(set) var rate: Double?
-    /// Publishes that wait for their confirms. Nil on LavinMQ, which counts only frames: acks and nacks alike, and one
-    /// for all the publishes that it answers.
+    /// Publishes that wait for their confirms. Nil on LavinMQ, which counts only frames. It counts acks and nacks
+    /// alike, and one frame may answer many publishes.
     private(set) var waiting: Int?
     /// Channels that wait and get no confirms.
     private(set) var late = 0
@@ -37,18 +37,22 @@ extension ChannelInfo {
 }
 
 extension MonitorState {
-    /// The answer for a list that only some panels poll; nil if the broker's totals are much newer.
+    /// The value of a list that only some panels poll; nil if it is much older than the broker's totals.
     func recent<Value>(_ sample: Sample<Value>) -> Value? {
         guard let (listed, counted) = both(sample.sampledAt, overview.sampledAt) else { return sample.value }
-        return counted - listed <= max(sample.interval, .seconds(5)) * 2 ? sample.value : nil
+        let maxAge = max(sample.interval, .seconds(5)) * 2
+        return counted - listed <= maxAge ? sample.value : nil
     }
 
-    /// The alarm that blocks all publishers: "memory" or "disk". Their channels look healthy meanwhile.
-    var blockingAlarm: String? { (nodes.value ?? []).flatMap(NodeRows.alarms).first { $0 != "partition" } }
+    /// The alarm that blocks all publishers, if any. Their channels look healthy while it lasts.
+    var blockingAlarm: NodeRows.Alarm? {
+        (nodes.value ?? []).flatMap(NodeRows.Alarm.all).first(where: \.blocksPublishers)
+    }
 
     /// Why the broker gives no rates; nil if it does.
     var ratesGap: String? {
-        areStatisticsOff ? "statistics are off" : overview.value?.ratesMode == "none" ? "rates_mode is none" : nil
+        if areStatisticsOff { return "statistics are off" }
+        return overview.value?.ratesMode == "none" ? "rates_mode is none" : nil
     }
 
     /// A rate of the whole broker. RabbitMQ leaves out the counter of an event that never happened, which is 0.

@@ -14,7 +14,7 @@ struct Dashboard: Sendable {
     struct Branch: Sendable {
         let keys: String
         let target: ObjectRef
-        /// All that the target receives per second. No broker counts the messages of one binding.
+        /// The messages per second that the target receives in total. No broker reports a rate per binding.
         let rate: Double?
     }
 
@@ -29,7 +29,7 @@ struct Dashboard: Sendable {
     private(set) var queueTargets: [ObjectRef] = []
     /// The first names of that list, to find what a name shares with its neighbours.
     var queueNames: [String] { queues.prefix(Self.maxNeighbours).map(\.id.name) }
-    /// Of the queues that are in use.
+    /// The width of the longest name among the queues that are in use.
     private(set) var longestName = 0
     /// The queues whose consumers may hold deliveries: the stuck ones first, then those nearest to their prefetch,
     /// and last those that hold nothing.
@@ -46,7 +46,7 @@ struct Dashboard: Sendable {
 
     init() {}
 
-    /// The `selected` queue stays listed, so that the next key cannot hit another one.
+    /// The `selected` queue stays listed, so that the next key cannot act on another one.
     init(_ monitor: MonitorState, queues rows: [QueueRow], selected: QueueID?, problems: ShownProblems) {
         // A retry queue is meant to hold messages, so it is left to the Queues panel unless it has a problem.
         fill(monitor, rows.filter { $0.isProblem || $0.id == selected || !$0.isRetryQueue })
@@ -76,7 +76,7 @@ struct Dashboard: Sendable {
         }
     }
 
-    /// Keeps the queues in the order of an earlier dashboard, as under a dialog.
+    /// Keeps the queues in the order of an earlier dashboard, so that they do not move while a dialog is open.
     mutating func keepOrder(of old: Dashboard) {
         let fresh = Dictionary(queues.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
         queues = old.queues.compactMap { fresh[$0.id] }
@@ -123,7 +123,8 @@ struct Dashboard: Sendable {
         }
     }
 
-    /// For each vhost, the queues that get messages and have no binding, so that only the default exchange can reach them.
+    /// For each vhost, the queues that get messages and have no binding, so that only the default exchange can reach
+    /// them.
     private func directBranches(_ wiring: Wiring) -> [ExactName: [Branch]] {
         guard wiring.hasAllBindings else { return [:] }
         let bound = Set(wiring.bindings.values.joined().filter { $0.destinationType == .queue }.map(\.destinationID))
@@ -149,8 +150,8 @@ struct Dashboard: Sendable {
         var count = 0.0
         for point in points.suffix(meanSamples) {
             if let value = figure(point) {
-                sum = sum + value
-                count = count + 1
+                sum += value
+                count += 1
             }
         }
         return count == 0 ? nil : sum / count

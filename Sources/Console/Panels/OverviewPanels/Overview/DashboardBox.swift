@@ -2,7 +2,7 @@
 package enum DashboardBox: CaseIterable, Sendable {
     case attention, queues, exchanges, clients, nodes, messages, confirms, unacked
 
-    /// The panel that shows all of it.
+    /// The panel that shows the box's subject in full.
     package var panel: PanelID {
         switch self {
         case .attention: .diagnosis
@@ -36,7 +36,7 @@ package struct Slot {
 
 /// What one box of the overview shows. All places are relative to the inside of the box.
 package protocol BoxView {
-    /// The number of rows that show all that the box has.
+    /// The number of rows that the box needs to show everything.
     var wantedRows: Int { get }
     /// The objects that can be selected, in their order.
     var targets: [ObjectRef] { get }

@@ -22,7 +22,11 @@ package struct DashboardLayout {
     /// Whether the first row has the totals, because the box of messages is not on the screen.
     private(set) var hasTotalsLine = false
 
-    /// `wanted` gives the number of rows that show all that a box has, and `queuesWidth` the columns that show the queues' names.
+    /// - Parameters:
+    ///   - size: The size of the panel.
+    ///   - focus: The box that must be on the screen.
+    ///   - queuesWidth: The columns that the box of queues needs to show whole names.
+    ///   - wanted: Returns the rows that a box needs to show everything.
     init(_ size: Size, focus: DashboardBox, queuesWidth: Int = 0, wanted: (DashboardBox) -> Int) {
         if size.columns < Self.full.columns || size.rows < Self.full.rows {
             stack(size, focus: focus, wanted: wanted)
@@ -37,7 +41,8 @@ package struct DashboardLayout {
         let queues = Self.frame + wanted(.queues)
         let exchanges = Self.frame + wanted(.exchanges)
         var top = max(leastTop, min(height / 3, rest - max(queues, exchanges)))
-        // Too few rows for the charts of a queue would stay blank, so the upper charts give what is missing.
+        // If too few rows are left for the charts of a queue, the upper charts give up rows rather than leave these
+        // blank.
         if rest - top > queues, rest - queues - Self.minExtra >= leastTop {
             top = min(top, rest - queues - Self.minExtra)
         }
@@ -66,7 +71,7 @@ package struct DashboardLayout {
         exchangeCharts = right.rows > 0 ? right : nil
     }
 
-    /// Cuts rows off the top of an area. Takes all if the rest is too low for another box.
+    /// Cuts rows off the top of an area. Takes the whole area if the rest would be too short for another box.
     private static func take(_ rows: Int, from area: inout Rect) -> Rect {
         let rows = area.rows - rows < minExtra ? area.rows : rows
         let taken = Rect(column: area.column, row: area.row, columns: area.columns, rows: rows)
@@ -91,7 +96,7 @@ package struct DashboardLayout {
             guard let has = rows[box] else { continue }
             let more = max(0, min(spare, Self.frame + wanted(box) - has))
             rows[box] = has + more
-            spare = spare - more
+            spare -= more
         }
         rows[hasTotalsLine ? focus : .messages, default: 0] += max(0, spare)
         var row = hasTotalsLine ? 1 : 0

@@ -31,7 +31,7 @@ package struct OverviewPanel: BackgroundPanel {
     /// A queue that the user has declared here and that is not listed yet.
     private var declared: (id: QueueID, at: Duration)?
 
-    /// A list that lacks a declared queue after this time will not have it.
+    /// If a declared queue is still not listed after this time, the overview stops showing it.
     private static let maxListingTime: Duration = .seconds(30)
 
     package init() {}
@@ -68,7 +68,7 @@ package struct OverviewPanel: BackgroundPanel {
         document.add("nodes", answer: state.monitor.nodes)
     }
 
-    /// A queue that the user has declared here is selected at once, so that the next key cannot hit another queue.
+    /// A queue that the user has declared here is selected at once, so that the next key cannot act on another queue.
     package mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect] {
         guard state.panel == .overview, !state.showsPast else { return [] }
         let effects = ranking.follow(state.monitor, at: state.now)
@@ -79,7 +79,7 @@ package struct OverviewPanel: BackgroundPanel {
         return [.await(nil, in: .queues)] + effects
     }
 
-    /// Notes the traffic, and makes the rows of the overview if it is open.
+    /// Records the traffic, and makes the rows of the overview if it is open.
     package mutating func afterAnswer(_ state: any PanelContext, hasSameLists: Bool) {
         if state.showsPast, state.isReplay { traffic = TrafficLog() }
         if !state.showsPast || state.isReplay {
@@ -99,7 +99,7 @@ package struct OverviewPanel: BackgroundPanel {
         return target?.panel == .channels ? ChannelsPanel.clients(of: target, state.monitor) : state.clientsAtFault
     }
 
-    /// The queues that a broker with many of them is asked for one by one.
+    /// The queues that are requested one by one if the broker has too many to list in full.
     package static func queuesToRead(_ state: any PanelContext) -> [QueueID] {
         let own = state[Self.self]
         let shown = [DashboardBox.queues, .unacked].flatMap { slots(of: $0, state).map(\.ref.id) }
@@ -238,7 +238,8 @@ package struct OverviewPanel: BackgroundPanel {
         let look = canvas.style(.selection)
         canvas.draw { frame in
             for column in line.column..<line.endColumn {
-                // A reversed sparkline would show what is missing.
+                // Sparklines are drawn in braille. They are not reversed, because the empty dots would then look
+                // filled.
                 let isChart = ("\u{2801}"..."\u{28FF}").contains(frame[column, line.row].text)
                 frame.restyle(Rect(column: column, row: line.row, columns: 1, rows: 1)) {
                     $0 = $0.on(look.background).adding(isChart ? [] : look.attributes.intersection(.reverse))

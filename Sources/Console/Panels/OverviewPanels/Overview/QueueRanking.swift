@@ -1,13 +1,13 @@
 /// Chooses which of many queues the overview reads in full: the fullest, those with most unacked, and the busiest.
 ///
 /// The counts of all queues have no rates. Only the broker can rank by rate, and for that RabbitMQ collects the
-/// statistics of every queue. So it is asked seldom, and only for the names.
+/// statistics of every queue. So it is asked rarely, and only for the names.
 struct QueueRanking: Sendable {
     /// How many of the busiest queues are requested.
     static let places = 20
     private static let minInterval: Duration = .seconds(120)
     /// The time between two requests is at least this many times the reply time.
-    private static let replyShare = 100
+    private static let replyTimeFactor = 100
 
     private var byCounts: [QueueID] = []
     private var countedAt: Duration?
@@ -44,7 +44,7 @@ struct QueueRanking: Sendable {
     mutating func receive(_ queues: [QueueID]?, vhost: String?, at now: Duration) {
         guard vhost == self.vhost, let askedAt else { return }
         self.askedAt = nil
-        dueAt = now + max(Self.minInterval, (now - askedAt) * Self.replyShare)
+        dueAt = now + max(Self.minInterval, (now - askedAt) * Self.replyTimeFactor)
         if let queues {
             busiest = queues
             rankedAt = now

@@ -52,11 +52,17 @@ extension PanelContext {
 }
 
 extension Mutation {
-    /// Sets what is left of a policy without its mirroring keys, unless the policy has changed since the checklist was read.
+    /// Sets what is left of a policy without its mirroring keys, unless the policy has changed since the checklist was
+    /// read.
     fileprivate static func stripMirroring(leaving rest: PolicyInfo) -> Mutation {
         var mutation: Mutation =
-            !rest.definition.isEmpty
-            ? .setPolicy(rest) : rest.isOperator ? .clearOperatorPolicy(rest.id) : .clearPolicy(rest.id)
+            if !rest.definition.isEmpty {
+                .setPolicy(rest)
+            } else if rest.isOperator {
+                .clearOperatorPolicy(rest.id)
+            } else {
+                .clearPolicy(rest.id)
+            }
         mutation.creates = nil
         mutation.perform = { [perform = mutation.perform] context throws(EndpointError) in
             var current = try await context.endpoint.allPolicies(vhost: rest.vhost).first {
@@ -87,7 +93,8 @@ extension Mutation {
                     throw .notFound("feature flag '\(name)'")
                 }
                 if let reason = flag.enableRefusal { throw .notBegun("enabling", reason: reason) }
-                // Not every flag that breaks a mixed cluster is marked as unavailable in it (RabbitMQ 4.2.5 beside 4.3.6).
+                // Not every flag that breaks a mixed cluster is marked as unavailable in it (RabbitMQ 4.2.5 beside
+                // 4.3.6).
                 let nodes = try await endpoint.nodes()
                 let releases = Set(nodes.compactMap(\.version)).sorted()
                 guard releases.count < 2 else {
@@ -95,8 +102,8 @@ extension Mutation {
                         "enabling",
                         reason: "the nodes run \(releases.joined(separator: " and ")); finish the upgrade first")
                 }
-                if let away = nodes.first(where: { $0.running == false }) {
-                    throw .notBegun("enabling", reason: "\(away.name) is not running, so its release is unknown")
+                if let stopped = nodes.first(where: { $0.running == false }) {
+                    throw .notBegun("enabling", reason: "\(stopped.name) is not running, so its release is unknown")
                 }
                 // The rules are RabbitMQ's (https://www.rabbitmq.com/docs/feature-flags).
                 return BlastRadius { _ in

@@ -9,7 +9,8 @@ package struct UpgradePanel: ListPanel {
     package static let isPerVhost = false
     package static let actions = PanelActions(both: [.fixForUpgrade], list: [.upgradeTarget])
 
-    /// A checklist for each possible target. It reads every queue and binding, which takes RabbitMQ seconds for 10,000.
+    /// A checklist for each possible target. This reads every queue and binding, which takes RabbitMQ seconds for
+    /// 10,000 queues.
     static let list = PolledList<[UpgradeResults]>(
         "upgrade checklist", minInterval: .seconds(30), rowCount: { $0.first?.page.itemCount ?? 0 },
         fetch: { endpoint, _ throws(EndpointError) in
@@ -93,7 +94,7 @@ package struct UpgradePanel: ListPanel {
     ]
 }
 
-/// A checklist, and the rows that the panel lists of it.
+/// A checklist, and the rows that the panel lists for it.
 struct UpgradeResults: Sendable {
     let checklist: UpgradeChecklist
     let page: Page<UpgradeRow>

@@ -1,7 +1,7 @@
 import WarrenChanges
 
 extension Action {
-    /// The Queues panel offers it too: it binds the selected queue.
+    /// Binds to the selected exchange or, in the Queues panel, binds the selected queue.
     package static let bind = Action(
         name: "bind", defaultKeys: ["b"], label: "bind",
         description: "bind a queue or an exchange to an exchange",

@@ -23,7 +23,7 @@ extension Action {
         naming: .target,
         run: { state in state.act(on: state.targetExchange) { [.confirm(.deleteExchange($0))] } })
 
-    /// The Queues panel offers it too: it publishes to a queue through the default exchange.
+    /// Publishes to the selected exchange or, in the Queues panel, to the selected queue through the default exchange.
     package static let publish = Action(
         name: "publish", defaultKeys: ["P"], label: "publish",
         description: "publish a message",
@@ -40,8 +40,7 @@ extension Action {
 
 extension Precondition {
     fileprivate static let deletableExchange = Precondition { state in
-        guard let name = state.targetExchange?.name, name.isEmpty || name.hasPrefix("amq.") else { return nil }
-        return "built-in exchanges cannot be deleted"
+        state.targetExchange?.isBuiltInExchange == true ? "built-in exchanges cannot be deleted" : nil
     }
 
     fileprivate static let notInternal = Precondition { state in
@@ -49,6 +48,11 @@ extension Precondition {
         let exchange = state.monitor.exchanges.value?.items.first { $0.id == id }
         return exchange?.internal == true ? "it is internal: only other exchanges publish to it" : nil
     }
+}
+
+extension ObjectID {
+    /// Whether this names the default exchange or one of the `amq.*` exchanges, which every vhost has.
+    var isBuiltInExchange: Bool { name.isEmpty || name.hasPrefix("amq.") }
 }
 
 extension PanelContext {
@@ -153,7 +157,7 @@ extension Form {
         }
     }
 
-    /// Publishes one message. `bodies` are the earlier ones, the newest first.
+    /// Publishes one message. `bodies` are the bodies that were published earlier, newest first.
     package static func publish(to exchange: ObjectID, key: String, after bodies: [String] = [], at now: Duration)
         -> Form
     {

@@ -30,8 +30,8 @@ enum ExchangeRows {
     static func row(_ exchange: ExchangeInfo, showsVhost: Bool) -> Row<ExchangeInfo> {
         let ref = ObjectRef.exchange(exchange.id)
         var row = Row(ref, exchange, showsVhost: showsVhost, words: "\(ref.name): \(words(exchange))")
-        // Every vhost has the same seven, which would fill the screen.
-        row.comesLast = showsVhost && (exchange.name.isEmpty || exchange.name.hasPrefix("amq."))
+        // Every vhost has the same built-in exchanges, which would otherwise fill the screen.
+        row.comesLast = showsVhost && exchange.id.isBuiltInExchange
         return row
     }
 

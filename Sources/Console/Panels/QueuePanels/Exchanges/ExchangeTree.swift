@@ -2,19 +2,19 @@
 struct ExchangeTree {
     /// Maximum number of lines: the same part of a tree may occur in many places.
     static let lineLimit = 5_000
-    /// Maximum depth.
+    /// Maximum number of exchanges on the path from a root to a leaf.
     static let depthLimit = 32
 
     private let types: [ObjectID: String]
     private let bindings: [ObjectID: [BindingInfo]]
-    /// All that an exchange or a queue receives per second. No broker counts the messages of one binding.
+    /// The messages per second that each exchange or queue receives in total. No broker reports a rate per binding.
     private var rates: [ObjectRef: Double] = [:]
     private(set) var lines: [ObjectDetail.Line] = []
-    /// Whether there was more than ``lineLimit`` lines.
+    /// Whether there were more than ``lineLimit`` lines.
     private(set) var isCut = false
 
-    /// Creates the tree from one exchange, or from every exchange without a binding to it. Exchanges that are bound to
-    /// each other in a circle are at the top too, once.
+    /// Creates the tree from one exchange, or from every exchange without a binding to it. If exchanges are bound
+    /// to each other in a cycle, one of them becomes a root too.
     init(_ exchanges: [ExchangeInfo], _ all: [BindingInfo], queues: [QueueInfo], from root: ObjectID?) {
         types = Dictionary(exchanges.map { ($0.id, $0.type ?? "") }, uniquingKeysWith: { first, _ in first })
         let named = all.filter { !$0.source.isEmpty }
@@ -26,12 +26,12 @@ struct ExchangeTree {
             grow(root)
             return
         }
-        let led = Set(
+        let destinations = Set(
             named.filter { $0.destinationType == .exchange }.map { ObjectID(vhost: $0.vhost, name: $0.destination) })
         let known = exchanges.map(\.id).filter { !$0.name.isEmpty }.sorted()
-        for id in known where !led.contains(id) && bindings[id] != nil { grow(id) }
+        for id in known where !destinations.contains(id) && bindings[id] != nil { grow(id) }
         for id in known where bindings[id] != nil && !seen.contains(id) { grow(id) }
-        let idle = known.filter { bindings[$0] == nil && !led.contains($0) }
+        let idle = known.filter { bindings[$0] == nil && !destinations.contains($0) }
         if !idle.isEmpty {
             if !lines.isEmpty { add(.empty) }
             add(.head("\(idle.count) WITHOUT BINDINGS"))
@@ -72,13 +72,13 @@ struct ExchangeTree {
             let arguments = binding.arguments.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value) " }.joined()
             let next = ObjectID(vhost: binding.vhost, name: binding.destination)
             let isExchange = binding.destinationType == .exchange
-            let isCircle = isExchange && above.contains(next)
+            let isCycle = isExchange && above.contains(next)
             let name = isExchange ? title(next) : "queue \(binding.destination)" + rate(.queue(next))
             add(
                 .row(
-                    "\(indent)\(isLast ? "└─" : "├─") \(key)\(arguments)→ \(name)\(isCircle ? " ↺" : "")",
+                    "\(indent)\(isLast ? "└─" : "├─") \(key)\(arguments)→ \(name)\(isCycle ? " ↺" : "")",
                     isExchange ? .title : .text, binding.link(to: .destination)))
-            if isExchange, !isCircle, above.count < Self.depthLimit {
+            if isExchange, !isCycle, above.count < Self.depthLimit {
                 grow(under: next, indent: indent + (isLast ? "   " : "│  "), above: above.union([next]))
             }
         }

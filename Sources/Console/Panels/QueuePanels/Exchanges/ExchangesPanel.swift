@@ -12,7 +12,10 @@ package struct ExchangesPanel: ListPanel {
         unlisted: { .exchange($0) },
         rows: { exchanges, state in exchanges.map { ExchangeRows.row($0, showsVhost: state.monitor.showsVhost) } })
 
-    /// What the open route tester has read; nil until it has arrived.
+    /// How many published bodies the publish form offers again.
+    private static let maxRememberedBodies = 10
+
+    /// The topology that the open route tester uses; nil until it has arrived.
     var topology: (vhost: String, result: Result<VhostTopology, EndpointError>)?
     /// The bodies that were published last, the newest first.
     private(set) var publishedBodies: [String] = []
@@ -20,7 +23,8 @@ package struct ExchangesPanel: ListPanel {
     package init() {}
 
     mutating func remember(_ body: String) {
-        publishedBodies = ([body] + publishedBodies.filter { $0 != body }).prefix(10).filter { !$0.isEmpty }
+        let newestFirst = [body] + publishedBodies.filter { $0 != body }
+        publishedBodies = newestFirst.prefix(Self.maxRememberedBodies).filter { !$0.isEmpty }
     }
 
     package static func detail(_ ref: ObjectRef, _ state: any PanelContext) -> ObjectDetail? {
@@ -61,12 +65,11 @@ extension ObjectRef {
 
     /// The tree of bindings, from one exchange or from all.
     static func tree(from root: ObjectID?) -> ObjectRef {
-        ObjectRef(.exchanges, root ?? ObjectID(vhost: "", name: ""), noun: "tree")
+        ObjectRef(.exchanges, root ?? ObjectID(vhost: "", name: ""), noun: "tree", presentation: .tree)
     }
 
-    /// Whether it is a tree of bindings.
-    fileprivate var isTree: Bool { noun == "tree" }
+    fileprivate var isTree: Bool { presentation == .tree }
 
-    /// The exchange from which the tree begins; nil if it has all.
+    /// The exchange at which the tree starts; nil for the tree of all exchanges.
     fileprivate var root: ObjectID? { id.vhost.isEmpty ? nil : id }
 }

@@ -38,6 +38,8 @@ extension VhostTopology {
 /// Shows where a message would go from an exchange, while its routing key and its headers are typed.
 struct RouteTester: PanelDialog {
     private static let maxLines = 500
+    /// The tree ends at this indentation, which is 32 levels of three columns.
+    private static let maxIndentColumns = 96
 
     let exchange: ObjectID
     private var key = TextField()
@@ -119,7 +121,13 @@ struct RouteTester: PanelDialog {
             ? ("The message is unroutable: it reaches no queue.", .warning) : ("The message reaches " + reached, .good)
     }
 
-    /// The ways out of an exchange, those that the message takes first.
+    /// The sign in front of a branch, and the colour of its line.
+    private static func mark(isTaken: Bool, isUnknown: Bool) -> Phrase {
+        if isUnknown { return ("?", .warning) }
+        return isTaken ? ("✓", .good) : (" ", .dim)
+    }
+
+    /// Adds the bindings and the alternate exchange of an exchange. Those that the message follows come first.
     private func addBranches(
         of name: String, indent: String, _ topology: VhostTopology, _ route: Route, _ steps: Set<Route.Step>,
         _ seen: inout Set<ExactName>, _ lines: inout [Phrase]
@@ -141,13 +149,11 @@ struct RouteTester: PanelDialog {
             let isUnknown = way.isTaken && way.isQueue && !route.certainQueues.contains(way.to.exact)
             let target =
                 way.isQueue ? "queue \(way.to)" : "exchange \(way.to) (\(topology.exchange(way.to)?.type ?? "missing"))"
-            let sign = isUnknown ? "?" : way.isTaken ? "✓" : " "
-            lines.append(
-                (
-                    "\(sign) \(indent)\(isLast ? "└─" : "├─") \(way.label)\(way.label.isEmpty ? "" : " ")→ \(target)",
-                    isUnknown ? .warning : way.isTaken ? .good : .dim
-                ))
-            if way.isTaken, !way.isQueue, indent.count < 96 {
+            let mark = Self.mark(isTaken: way.isTaken, isUnknown: isUnknown)
+            let branch = isLast ? "└─" : "├─"
+            let label = way.label.isEmpty ? "" : way.label + " "
+            lines.append(("\(mark.text) \(indent)\(branch) \(label)→ \(target)", mark.role))
+            if way.isTaken, !way.isQueue, indent.count < Self.maxIndentColumns {
                 addBranches(
                     of: way.to, indent: indent + (isLast ? "   " : "│  "), topology, route, steps, &seen, &lines)
             }

@@ -3,7 +3,7 @@ import WarrenMessagesModel
 /// A body as it is shown: unpacked, and no longer than ``ReadMessage/keptBytes``.
 struct ShownBody: Sendable {
     let bytes: [UInt8]
-    /// Whether more follows.
+    /// Whether the body is longer than ``bytes``.
     let isCut: Bool
     /// "gzip" or "deflate" if it was unpacked.
     let encoding: String?
@@ -15,7 +15,7 @@ struct ShownBody: Sendable {
         encoding = unpacked?.encoding
     }
 
-    /// Nil if it is binary.
+    /// The body as text; nil if it is binary.
     var text: String? { Self.text(bytes[...], isCut: isCut) }
 
     /// Its beginning, in one line.
@@ -29,8 +29,8 @@ struct ShownBody: Sendable {
 
     static func text(_ bytes: ArraySlice<UInt8>, isCut: Bool) -> String? {
         // Protocol Buffers and MessagePack are often valid UTF-8, but have control characters below the tab.
-        guard !bytes.contains(where: { $0 < 9 }) else { return nil }
-        // A cut may have left up to three bytes of a character.
+        guard !bytes.contains(where: { $0 < UInt8(ascii: "\t") }) else { return nil }
+        // A truncated body may end with up to three bytes of an incomplete character.
         return (0...(isCut ? 3 : 0)).lazy.compactMap { String(validating: bytes.dropLast($0), as: UTF8.self) }.first
     }
 }
@@ -41,13 +41,13 @@ enum BodyFormat: String, CaseIterable, Sendable {
     case text
     case hex
 
-    /// The formats that fit a body, the best first. The body decides: content types are often missing or wrong.
+    /// The formats that fit a body, the best first. The content type is ignored, because it is often missing or wrong.
     static func fitting(_ body: ShownBody) -> [BodyFormat] {
         guard let text = body.text else { return [.hex, .text] }
         return JSONLayout.lines(text, isCut: body.isCut) == nil ? [.text, .hex] : allCases
     }
 
-    /// The body in lines. Only those of hex depend on the width.
+    /// The body in lines. Only the hex format depends on the width.
     func lines(_ body: ShownBody, width: Int) -> [[Phrase]] {
         let text = body.text ?? String(decoding: body.bytes, as: UTF8.self)
         switch self {
@@ -61,33 +61,40 @@ enum BodyFormat: String, CaseIterable, Sendable {
         }
     }
 
-    /// A line of ``JSONLayout``: perhaps a key, then a value or a bracket, then perhaps a comma.
+    /// Colours a line of ``JSONLayout``, which has an optional key, a value or a bracket, and an optional comma.
     private static func colored(_ line: String) -> [Phrase] {
         let bytes = Array(line.utf8)
-        let start = bytes.prefix { $0 == 32 }.count
+        let quote = UInt8(ascii: "\"")
+        let backslash = UInt8(ascii: "\\")
+        let start = bytes.prefix { $0 == UInt8(ascii: " ") }.count
         var end = start
-        if bytes.dropFirst(start).first == 34 {
+        if bytes.dropFirst(start).first == quote {
             end += 1
-            while end < bytes.count, bytes[end] != 34 { end += bytes[end] == 92 ? 2 : 1 }
+            while end < bytes.count, bytes[end] != quote { end += bytes[end] == backslash ? 2 : 1 }
         }
-        let hasKey = end > start && bytes.dropFirst(end + 1).first == 58
+        let hasKey = end > start && bytes.dropFirst(end + 1).first == UInt8(ascii: ":")
         let value = bytes.dropFirst(hasKey ? end + 3 : start)
-        let comma = value.last == 44 ? 1 : 0
+        let comma = value.last == UInt8(ascii: ",") ? 1 : 0
         let role: ThemeRole =
-            value.first == 34 ? .text : value.first.map("{}[]".utf8.contains) == true ? .dim : .confirm
+            switch value.first {
+            case quote?: .text
+            case let first? where "{}[]".utf8.contains(first): .dim
+            default: .confirm
+            }
         return [
             (bytes[..<value.startIndex], ThemeRole.publish), (value.dropLast(comma), role), (value.suffix(comma), .dim),
         ]
         .map { (String(decoding: $0, as: UTF8.self), $1) }
     }
 
-    /// Each line has the offset, the octets, and those that are printable as ASCII.
+    /// Each line has the offset, the bytes in hex, and the same bytes as ASCII characters.
     private static func hexLines(_ body: [UInt8], width: Int) -> [[Phrase]] {
         let count = [32, 16, 8].first { 7 + 4 * $0 <= width } ?? 4
         return stride(from: 0, to: body.count, by: count).map { start in
             let bytes = body[start..<min(start + count, body.count)]
             let gap = String(repeating: "   ", count: count - bytes.count)
-            let letters = String(decoding: bytes.map { (32..<127).contains($0) ? $0 : 46 }, as: UTF8.self)
+            let printable = UInt8(ascii: " ")...UInt8(ascii: "~")
+            let letters = String(decoding: bytes.map { printable.contains($0) ? $0 : UInt8(ascii: ".") }, as: UTF8.self)
             let offset = hex([UInt8(start >> 8 & 255), UInt8(start & 255)], "")
             return [(offset + "  ", .dim), (hex(bytes, " ") + gap, .text), ("  " + letters, .dim)]
         }

@@ -4,7 +4,7 @@ package import WarrenMessagesModel
 
 /// Reading a queue, and what can be done with the chosen messages.
 extension Action {
-    /// The Queues panel offers it.
+    /// Opens the selected queue of the Queues panel in the browser.
     package static let browse = Action(
         name: "browse", defaultKeys: ["m"], label: "messages",
         description: "look at the messages; move, save or drop some of them",
@@ -17,7 +17,7 @@ extension Action {
         name: "mark-message", defaultKeys: [" "], label: "mark", description: "mark the message, or its group",
         group: .list, needsSelection: true, footerRank: 2,
         run: MessageFeed.changing { feed in
-            feed.log.toggleMarks(feed.aimed)
+            feed.log.toggleMarks(feed.selectedEntries)
             if !feed.isInGroups { feed.log.move(by: 1) }
         })
 
@@ -111,7 +111,7 @@ extension Action {
         })
 }
 
-/// The messages of the browser that an action is about.
+/// The messages in the browser to which an action applies.
 package struct MessageChoice: Sendable {
     package let messages: [ReadMessage]
     /// The queue, the stream or the exchange.
@@ -129,15 +129,15 @@ package struct MessageChoice: Sendable {
 }
 
 extension MessageFeed {
-    /// The selected message, or in the groups all of its group.
-    fileprivate var aimed: [MessageLog.Entry] {
+    /// The selected message, or its whole group while the groups have the focus.
+    fileprivate var selectedEntries: [MessageLog.Entry] {
         guard let selected = log.selected else { return [] }
         return isInGroups && openAt == nil ? log.rows.filter { $0.group == selected.group } : [selected]
     }
 
-    /// An open message is meant by itself; otherwise the marks count first.
+    /// Actions apply to the open message, or else to the marked messages, or else to the selection.
     package var chosen: [MessageLog.Entry] {
-        log.marks.isEmpty || openAt != nil ? aimed : log.rows.filter { log.marks.contains($0.number) }
+        log.marks.isEmpty || openAt != nil ? selectedEntries : log.rows.filter { log.marks.contains($0.number) }
     }
 
     package var choice: MessageChoice {
@@ -145,9 +145,11 @@ extension MessageFeed {
         let groups = Set(chosen.map(\.group))
         let kind = groups.count == 1 ? TextWidth.cutEnd(chosen[0].group.prefix(500), 120) : "\(groups.count) groups"
         let count =
-            chosen.count == 1
-            ? (file == nil ? "Message \((chosen[0].number + 1).grouped)" : "Line \(chosen[0].message.offset ?? 0)")
-            : Figures.messages(chosen.count)
+            switch chosen.count {
+            case 1 where file == nil: "Message \((chosen[0].number + 1).grouped)"
+            case 1: "Line \(chosen[0].message.offset ?? 0)"
+            default: Figures.messages(chosen.count)
+            }
         return MessageChoice(
             messages: chosen.map(\.message), from: order.target, holder: isHolding ? ticket : nil,
             words: "\(count): \(kind).", file: file)
@@ -165,9 +167,9 @@ extension PanelContext {
 }
 
 extension Precondition {
-    fileprivate static let shownGroups = Precondition {
-        $0.isMessageOpen
-            ? "a message is open" : $0.messagesLayout.groups == nil ? "the window is too short to show groups" : nil
+    fileprivate static let shownGroups = Precondition { state in
+        if state.isMessageOpen { return "a message is open" }
+        return state.messagesLayout.groups == nil ? "the window is too short to show groups" : nil
     }
 
     fileprivate static let wholeMessages = Precondition { state in
@@ -185,20 +187,24 @@ extension Precondition {
     }
 
     fileprivate static let oneMessage = Precondition { state in
-        guard let feed = state.feed, feed.openAt == nil, feed.isInGroups || feed.log.marks.count > 1 else { return nil }
-        return "only one message can be edited at a time"
+        guard let feed = state.feed, feed.openAt == nil else { return nil }
+        let isSeveral = feed.isInGroups || feed.log.marks.count > 1
+        return isSeveral ? "only one message can be edited at a time" : nil
     }
 }
 
 extension Form {
-    /// Asks how many messages to hold. From a queue with consumers it suggests few, because these do not get them meanwhile.
+    /// How many messages the form suggests for a queue with consumers, which cannot get a message while it is held.
+    private static let suggestedCountWithConsumers = 100
+
+    /// Asks how many messages to hold.
     package static func browse(
         _ queue: QueueID, hasConsumers: Bool, copies: String?, _ ticket: Ticket, at now: Duration
     )
         -> Form
     {
         let most = HoldStatus.maxMessages
-        let limit = Field.suggestion(.maxCount, "\(hasConsumers ? 100 : most)")
+        let limit = Field.suggestion(.maxCount, "\(hasConsumers ? suggestedCountWithConsumers : most)")
             .hint("Up to \(most.grouped) messages, and \(HoldStatus.maxBytes >> 20) MiB.")
         return Form(
             "Look at the messages of \(queue.name)", verb: "Read", fields: [limit] + safetyField(copies), at: now
@@ -217,8 +223,8 @@ extension Mutation {
     fileprivate static let holdingSummary =
         "No consumer gets these messages until you close the browser or are idle for two minutes."
 
-    /// Holds the first messages of a queue for the browser, or for the order `sendBack`. The change lasts until they are
-    /// back in their queue.
+    /// Holds the first messages of a queue for the browser, or for the order `sendBack`. The change lasts until they
+    /// are back in their queue.
     package static func browse(_ look: MoveOrder, _ ticket: Ticket, for sendBack: MoveOrder? = nil) -> Mutation {
         let reading = ReadOrder.queue(look.from, count: look.count, safetyCopies: look.safetyCopies)
         return Mutation(
@@ -272,7 +278,7 @@ extension Mutation {
             })
     }
 
-    /// What makes two readings the same change.
+    /// Identifies the request of a reading: two mutations with equal values are the same change.
     package struct Reading: Hashable, Sendable {
         package let ticket: Ticket
         package let order: MoveOrder

@@ -2,7 +2,7 @@ import Foundation
 import WarrenChanges
 import WarrenMessagesModel
 
-/// Files in the browser: the way to search more messages than may be held.
+/// Browsing files of messages. A file lets the user search more messages than the browser may hold.
 extension Action {
     static let openFile = Action(
         name: "open-file", defaultKeys: ["O"], label: "open file",
@@ -33,14 +33,16 @@ extension Action {
 }
 
 extension Precondition {
-    fileprivate static let file = Precondition {
-        $0.feed?.file == nil ? "no file is open" : $0.broker.actionLog == nil ? "this console keeps no files" : nil
+    fileprivate static let file = Precondition { state in
+        guard state.feed?.file != nil else { return "no file is open" }
+        return state.broker.actionLog == nil ? "this console keeps no files" : nil
     }
 
-    fileprivate static let unreadMessages = Precondition {
-        $0.feed?.hasUnread != true
-            ? "only available if the queue has messages that the browser has not read"
-            : $0.copiesDirectory == nil ? "copies of messages are switched off for this broker" : nil
+    fileprivate static let unreadMessages = Precondition { state in
+        guard state.feed?.hasUnread == true else {
+            return "only available if the queue has messages that the browser has not read"
+        }
+        return state.copiesDirectory == nil ? "copies of messages are switched off for this broker" : nil
     }
 }
 
@@ -129,11 +131,12 @@ extension Mutation {
         whole.safetyCopies = copy.directory
         let order = whole.listing(held, waiting: feed.hold?.waiting ?? 0)
         // A body may be saved as Base64, and a header takes about three times its size as JSON.
-        let bytesEach = held.reduce(0) { $0 + $1.size * 4 / 3 + $1.header.count * 3 } / max(1, held.count) + 200
+        let heldBytes = held.reduce(0) { $0 + $1.size * 4 / 3 + $1.header.count * 3 }
+        let bytesEach = heldBytes / max(1, held.count) + QueueCopy.lineOverheadBytes
 
         @Sendable func check(_ endpoint: any Inspecting) async throws(EndpointError) -> (needed: Int, free: Int) {
             let found = try await endpoint.queue(vhost: queue.vhost, name: queue.name)
-            // The statistics may still have the consumers with which the browser has read.
+            // The statistics may still list the browser's own consumers.
             guard
                 let consumers = found.consumerDetails?.count(where: { !$0.consumerTag.hasPrefix(HoldStatus.tagPrefix) })
                     ?? found.consumers
@@ -186,7 +189,7 @@ extension Mutation {
             })
     }
 
-    /// The same copy of chosen messages. If they come from a file, it notes that they were restored.
+    /// If the chosen messages come from a file, extends this change to record that they were restored.
     func restoring(_ choice: MessageChoice, notes: String?) -> Mutation {
         guard let path = choice.file, let order = request as? MoveOrder else { return self }
         let file = notes.map { RestoreFile(path: path, notes: $0) }

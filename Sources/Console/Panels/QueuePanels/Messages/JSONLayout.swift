@@ -6,6 +6,9 @@ struct JSONLayout {
 
     /// Deeper levels get no more indentation, so the lines cannot grow faster than the body.
     private static let deepestIndent = 12
+    private static let whitespace = Array(" \n\r\t".utf8)
+    /// The bytes besides whitespace that end a number, `true`, `false` or `null`.
+    private static let literalEnds = Array(",]}".utf8)
 
     private var rest: ArraySlice<UInt8>
     /// The closing brackets of the open objects and arrays.
@@ -14,23 +17,25 @@ struct JSONLayout {
     private var lines: [String] = []
     private var line = ""
 
-    /// The lines of an object or an array; nil if the text is none. `isCut`: the text may end anywhere.
+    /// The lines of a JSON object or array; nil for any other text. If `isCut` is true, the text may end anywhere.
     static func lines(_ text: String, isCut: Bool) -> [String]? {
         var layout = JSONLayout(rest: Array(text.utf8)[...])
         guard let first = layout.peek(), first == "{" || first == "[" else { return nil }
         while let next = layout.peek() {
-            guard layout.read(next) || (isCut && layout.rest.isEmpty) else { return nil }
+            let isValid = layout.read(next)
+            let isTruncatedToken = isCut && layout.rest.isEmpty
+            guard isValid || isTruncatedToken else { return nil }
         }
         return layout.open.isEmpty || isCut ? layout.lines + [layout.line] : nil
     }
 
     /// Skips white space, and returns the first byte of the next token.
     private mutating func peek() -> Unicode.Scalar? {
-        rest = rest.drop { $0 == 32 || $0 == 10 || $0 == 13 || $0 == 9 }
+        rest = rest.drop { Self.whitespace.contains($0) }
         return rest.first.map { Unicode.Scalar($0) }
     }
 
-    /// Takes one token. Returns whether it may stand here.
+    /// Consumes one token. Returns whether it is valid at this position.
     private mutating func read(_ next: Unicode.Scalar) -> Bool {
         switch (next, expected) {
         case ("{", .value), ("[", .value): begin(closedBy: next == "{" ? "}" : "]")
@@ -71,14 +76,15 @@ struct JSONLayout {
 
     private mutating func readString() -> Bool {
         var end = rest.startIndex + 1
-        while end < rest.endIndex, rest[end] != 34 { end += rest[end] == 92 ? 2 : 1 }
+        while end < rest.endIndex, rest[end] != UInt8(ascii: "\"") { end += rest[end] == UInt8(ascii: "\\") ? 2 : 1 }
         let isClosed = end < rest.endIndex
         copy(end + 1 - rest.startIndex)
         return isClosed
     }
 
     private mutating func readLiteral() -> Bool {
-        let token = String(decoding: rest.prefix { $0 > 32 && $0 != 44 && $0 != 93 && $0 != 125 }, as: UTF8.self)
+        let bytes = rest.prefix { $0 > UInt8(ascii: " ") && !Self.literalEnds.contains($0) }
+        let token = String(decoding: bytes, as: UTF8.self)
         copy(token.utf8.count)
         let isNumber = token.utf8.allSatisfy("0123456789+-.eE".utf8.contains) && Double(token) != nil
         return isNumber || ["true", "false", "null"].contains(token)

@@ -2,7 +2,7 @@ package import WarrenMessagesModel
 
 /// The reading of a queue, a tail or a stream, as the Messages panel shows it.
 package struct MessageFeed: Sendable {
-    /// Held messages go back to their queue after this time without a key.
+    /// Held messages go back to their queue if no key is pressed for this long.
     static let idleTime: Duration = .seconds(120)
 
     package enum Phase: Hashable, Sendable {
@@ -14,7 +14,7 @@ package struct MessageFeed: Sendable {
     }
 
     package let ticket: Ticket
-    /// What the user has ordered.
+    /// What the user asked to read.
     package let order: ReadOrder
     package var phase = Phase.beginning
     package var log: MessageLog
@@ -27,17 +27,17 @@ package struct MessageFeed: Sendable {
     var withoutAMQP: String?
     /// When the user last did something with the messages.
     var touchedAt: Duration
-    /// Whether the keys go to the groups, and actions to a whole one.
+    /// Whether the list of groups has the focus. Actions then apply to a whole group.
     var isInGroups = false
-    /// The body that was edited last, with the number of its message. The next edit goes on with it.
+    /// The body that was edited last, with the number of its message. The next edit starts from it.
     var draft: (number: Int, body: [UInt8])?
     /// The offsets of the first and the latest message of a stream that arrived.
     var offsets: (first: Int, latest: Int)?
-    /// Whether the runner was asked for messages and has not sent any yet.
+    /// Whether the worker was asked for messages and has not sent any yet.
     var isAsking = false
     /// The first line on the screen of the open message; nil while the list is shown.
     var openAt: Int?
-    /// The format that the user chose; it holds for each message that it fits.
+    /// The format that the user chose; it is used for every message that it fits.
     var format: BodyFormat?
     /// The selected message, while it is open or shown under the list.
     package var page: MessagePage?
@@ -46,7 +46,7 @@ package struct MessageFeed: Sendable {
         self.order = order
         self.ticket = ticket
         touchedAt = now
-        // A reading that begins in the past waits for the user at its first message.
+        // If the reading starts with older messages, the selection stays on the first one.
         let follows =
             switch order {
             case .tail, .stream(_, .last), .stream(_, .next): true
@@ -80,9 +80,13 @@ package struct MessageFeed: Sendable {
         log.append(messages)
     }
 
-    /// Makes the lines of the selected message unless they are there.
-    mutating func settlePage(width: Int, clock: LocalClock) {
-        guard let entry = log.selected else { return (page, openAt) = (nil, nil) }
+    /// Lays out the selected message, unless its page is up to date.
+    mutating func updatePage(width: Int, clock: LocalClock) {
+        guard let entry = log.selected else {
+            page = nil
+            openAt = nil
+            return
+        }
         let source = MessagePage.Source(number: entry.number, width: width, format: format)
         if page?.source != source { page = MessagePage(entry.message, source, clock: clock) }
     }
@@ -141,7 +145,7 @@ extension MessageFeed {
         }
     }
 
-    /// What the state means, and which key goes on.
+    /// What the state means, and which key to press next.
     package func words(key: (Action) -> String) -> RowDescription {
         let again =
             isQueue

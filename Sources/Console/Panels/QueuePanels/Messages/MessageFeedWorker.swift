@@ -4,13 +4,13 @@ import WarrenChanges
 package import WarrenMessagesModel
 import WarrenTopology
 
-/// What the console asks of the reading of messages. The ticket names the reading.
+/// A request from the console to the ``MessageFeedWorker``. The ticket identifies the reading.
 package enum ReadCommand: Request {
     /// Begin to read a stream, and end the reading before it. A tail is a change, so it begins as a ``Mutation``.
     case begin(Ticket, QueueID, StreamStart)
     /// Begin to search a file, and end the reading before it.
     case search(Ticket, ReadOrder)
-    /// Send the next messages when there are some, once.
+    /// Send one more batch as soon as messages are available.
     case more(Ticket)
     /// End this reading and all before it.
     case stop(Ticket)
@@ -28,17 +28,17 @@ extension PanelEffect {
     package static func news(_ news: ReadNews) -> PanelEffect { MessagesPanel.update { $0.receive(news, $1) } }
 }
 
-/// What the reading of messages tells the console.
+/// An event that the ``MessageFeedWorker`` reports to the console.
 package enum ReadNews: Sendable {
     /// Messages have arrived, or the state of the tail has changed. The first one says that the reading has begun.
     case arrived(Ticket, [ReadMessage], TailStatus?)
-    /// What is held of a queue has changed.
+    /// The status of the messages that are held from a queue has changed.
     case holds(Ticket, HoldStatus)
-    /// The search of a file has gone on.
+    /// The search of a file has made progress.
     case searched(Ticket, SearchStatus)
     /// A queue was read through the management API, because AMQP has failed for this reason.
     case fetched(Ticket, [ReadMessage], reason: String)
-    /// The reading has ended without the user's order, or did not begin.
+    /// The reading has ended by itself, or could not begin.
     case ended(Ticket, reason: String)
     /// The first offset of a stream; nil if the stream sent no message.
     case firstOffset(QueueID, Result<Int?, EndpointError>)
@@ -46,7 +46,7 @@ package enum ReadNews: Sendable {
 
 /// Runs the reading of a queue, a tail or a stream, one at a time. ``close()`` ends it.
 ///
-/// Messages are posted only after ``ReadCommand/more(_:)``. So they cannot pile up behind a blocked terminal.
+/// Messages are posted only after ``ReadCommand/more(_:)``, so they cannot pile up behind a blocked terminal.
 final class MessageFeedWorker: Worker {
     private struct Running {
         var ticket: Ticket
@@ -69,22 +69,22 @@ final class MessageFeedWorker: Worker {
     private static let pace: Duration = .milliseconds(100)
     private static let batch = 200
     private static let queueBatch = 2_000
-    /// Most messages that are read through the management API, in one answer.
+    /// The most messages that are fetched through the management API.
     private static let maxFetched = 100
-    /// How many paces a stream has to send its first message.
-    private static let patience = 50
+    /// How many times, at intervals of ``pace``, the worker checks for the first message of a stream.
+    private static let firstMessageAttempts = 50
 
     private let reader: (any MessageReading)?
     private let post: @Sendable ([PanelEffect]) -> Void
     private let contents = Mutex(Contents())
 
-    /// The mover has the AMQP addresses; it reads messages too if it is a ``MessageReading``.
+    /// Reads through the context's mover, which knows the AMQP addresses, if that conforms to ``MessageReading``.
     init(_ context: BrokerServices) {
         reader = context.mover as? any MessageReading
         post = context.post
     }
 
-    /// Ends the running reading, and lets no other begin.
+    /// Ends the running reading, and prevents any other from beginning.
     func close() { stop(upTo: .max) }
 
     var isBusy: Bool { contents.withLock { $0.openTails > 0 } }
@@ -107,14 +107,16 @@ final class MessageFeedWorker: Worker {
         }
     }
 
-    /// Begins a reading, which goes on in the background. Returns false if a stop came first.
+    /// Begins a reading, which continues in the background. Returns false if a stop came first.
     /// - Throws: If it did not begin for another reason.
     @discardableResult
     func begin(_ order: ReadOrder, _ ticket: Ticket, at endpoint: any Inspecting) async throws(EndpointError) -> Bool {
         stop(upTo: ticket.number - 1)
         // Messages that were held must be back before their queue is read again.
-        await contents.withLock { $0.running }.flatMap { $0.ticket.number < ticket.number ? $0 : nil }?.task.value
-        // A task, so that a stop interrupts it: a tail may need seconds for its bindings.
+        if let earlier = contents.withLock({ $0.running }), earlier.ticket.number < ticket.number {
+            await earlier.task.value
+        }
+        // Opening runs in a task so that a stop can cancel it. A tail may need seconds to create its bindings.
         let opening = Task { () -> Result<any MessageSource, EndpointError> in
             do throws(EndpointError) { return .success(try await open(order, at: endpoint)) } catch {
                 return .failure(error)
@@ -142,7 +144,7 @@ final class MessageFeedWorker: Worker {
         do throws(EndpointError) {
             try await begin(.queue(id, count: look.count, safetyCopies: look.safetyCopies), ticket, at: endpoint)
         } catch .notBegun(let what, let reason) where mayUseManagement {
-            // Management puts the messages back at once, and its JSON cannot be restored exactly.
+            // The management API puts the messages back at once, and its JSON cannot be restored exactly.
             let losses = try await MovePlan.read(look, at: endpoint).source?.losses(returning: .init(), heldSince: nil)
             guard look.safetyCopies == nil || losses == [] else {
                 throw .notBegun(
@@ -160,7 +162,7 @@ final class MessageFeedWorker: Worker {
         return .returned(running?.source.hold?.held ?? 0, atRisk: running?.source.hold?.atRisk)
     }
 
-    /// What moves the messages that a reading holds; nil if another reading has replaced it.
+    /// The mover for the messages that a reading holds; nil if another reading has replaced it.
     func mover(of ticket: Ticket) -> (any MessageMoving)? { running(ticket)?.source as? any MessageMoving }
 
     private func running(_ ticket: Ticket) -> Running? {
@@ -182,7 +184,9 @@ final class MessageFeedWorker: Worker {
     }
 
     private func run(_ source: any MessageSource, _ ticket: Ticket) async {
-        var (status, hold, search): (TailStatus?, HoldStatus?, SearchStatus?) = (source.tail, nil, nil)
+        var status = source.tail
+        var hold: HoldStatus?
+        var search: SearchStatus?
         let batch = source.hold == nil ? Self.batch : Self.queueBatch
         post([.news(.arrived(ticket, [], status))])
         do throws(EndpointError) {
@@ -219,7 +223,7 @@ final class MessageFeedWorker: Worker {
         var found: Result<Int?, EndpointError> = .success(nil)
         do throws(EndpointError) {
             source = try await open(.stream(stream, from: .first), at: endpoint)
-            for _ in 0..<Self.patience where found == .success(nil) {
+            for _ in 0..<Self.firstMessageAttempts where found == .success(nil) {
                 guard (try? await Task.sleep(for: Self.pace)) != nil else { break }
                 found = .success(try source?.dequeue(atMost: 1).first?.offset)
             }

@@ -1,10 +1,10 @@
 import WarrenMessagesModel
 
-/// The filter of the messages while it is typed, in place of the footer. The list follows each key.
+/// The filter of the messages while it is typed, in place of the footer. The list is updated after each key.
 struct MessageFilterPrompt: PanelDialog {
     /// The filter that Escape brings back.
     private let before: MessageSelection
-    /// A filter that is only half typed must not remove marks.
+    /// The marks when the prompt opened. They are kept here because a half-typed filter must not remove marks.
     private let marks: Set<Int>
     private var field: TextField
 

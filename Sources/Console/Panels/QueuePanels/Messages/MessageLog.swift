@@ -7,7 +7,8 @@ package struct MessageLog: Sendable {
     package struct Entry: Sendable {
         package let number: Int
         package let message: ReadMessage
-        /// Kept because they may be in a JSON body, which is too slow to decode for each frame.
+        /// The task and the failure are cached because they may come from a JSON body, which is too slow to decode for
+        /// each frame.
         package let task: String?
         package let failure: MessageFailure?
         package fileprivate(set) var group: String
@@ -16,19 +17,23 @@ package struct MessageLog: Sendable {
     /// The listed messages that have one label.
     package struct Group: Hashable, Sendable {
         package let label: String
-        /// The row of the first.
+        /// The row of the group's first message.
         package let first: Int
         package var count = 0
     }
 
-    /// Above these limits a tail and the reader of a stream forget the oldest messages, those that the filter hides first.
+    /// Above these limits a tail and the reader of a stream forget the oldest messages. Messages that the filter hides
+    /// are forgotten first.
     static let maxMessages = 2_000
     package static let maxBytes = 16 << 20
+    /// Reading pauses when this much is listed from the selected message on.
+    private static let maxMessagesAhead = maxMessages / 4
+    private static let maxBytesAhead = maxBytes / 4
 
     /// The messages that pass the filter, and the others; both oldest first.
     package private(set) var rows: [Entry] = []
     private var hidden: [Entry] = []
-    /// The largest first.
+    /// The groups of the listed messages, largest first.
     private(set) var groups: [Group] = []
     package private(set) var grouping = Grouping.cause
     private var weight = 0
@@ -64,9 +69,10 @@ package struct MessageLog: Sendable {
 
     /// Whether more messages fit without pushing the selected one out.
     package var hasRoom: Bool {
+        guard forgets, !follows else { return true }
         let ahead = rows.dropFirst(cursor)
-        return follows || !forgets
-            || ahead.count < Self.maxMessages / 4 && ahead.reduce(0) { $0 + $1.message.weight } < Self.maxBytes / 4
+        guard ahead.count < Self.maxMessagesAhead else { return false }
+        return ahead.reduce(0) { $0 + $1.message.weight } < Self.maxBytesAhead
     }
 
     package mutating func append(_ messages: [ReadMessage]) {
@@ -74,18 +80,20 @@ package struct MessageLog: Sendable {
             let entry = Entry(
                 number: received, message: message, task: message.task, failure: message.failure,
                 group: grouping.label(of: message))
-            (received, weight) = (received + 1, weight + message.weight)
+            received += 1
+            weight += message.weight
             if filter.matches(message) { rows.append(entry) } else { hidden.append(entry) }
         }
         if follows { cursor = max(0, rows.count - 1) }
         hidden.removeFirst(forget(from: hidden[...]))
         let forgotten = forget(from: rows.prefix(cursor))
         rows.removeFirst(forgotten)
-        (cursor, top) = (cursor - forgotten, max(0, top - forgotten))
-        settle()
+        cursor -= forgotten
+        top = max(0, top - forgotten)
+        updateGroupsAndMarks()
     }
 
-    /// How many of the first entries must go. Their weight no longer counts.
+    /// Returns how many of the first entries must be removed to stay within the limits, and subtracts their weight.
     private mutating func forget(from entries: ArraySlice<Entry>) -> Int {
         var count = 0
         for entry in entries where forgets {
@@ -97,7 +105,7 @@ package struct MessageLog: Sendable {
     }
 
     /// Counts the groups, and drops the marks of messages that are not listed.
-    private mutating func settle() {
+    private mutating func updateGroupsAndMarks() {
         var found: [String: Group] = [:]
         for (row, entry) in rows.enumerated() {
             found[entry.group, default: Group(label: entry.group, first: row)].count += 1
@@ -132,9 +140,10 @@ package struct MessageLog: Sendable {
 
     package mutating func clearMarks() { marks = [] }
 
-    /// Of `marks`, or else of the present ones, those stay that the filter lists.
+    /// Sets the filter and, if `marks` is given, the marks. Messages that the filter hides lose their marks.
     package mutating func setFilter(_ filter: MessageSelection, marks: Set<Int>? = nil) {
-        (self.filter, self.marks) = (filter, marks ?? self.marks)
+        self.filter = filter
+        if let marks { self.marks = marks }
         rearrange { $0 }
     }
 
@@ -152,7 +161,7 @@ package struct MessageLog: Sendable {
         rearrange { $0.message.tag.map(tags.contains) == true ? nil : $0 }
     }
 
-    /// Lists the kept messages anew. The selection goes to the nearest one that is listed.
+    /// Rebuilds the list from the kept messages. The selection moves to the nearest one that is listed.
     private mutating func rearrange(_ change: (Entry) -> Entry?) {
         let all = all.compactMap(change)
         let number = selected?.number ?? 0
@@ -160,6 +169,6 @@ package struct MessageLog: Sendable {
         hidden = []
         for entry in all { if filter.matches(entry.message) { rows.append(entry) } else { hidden.append(entry) } }
         cursor = (follows ? nil : rows.firstIndex { $0.number >= number }) ?? max(0, rows.count - 1)
-        settle()
+        updateGroupsAndMarks()
     }
 }

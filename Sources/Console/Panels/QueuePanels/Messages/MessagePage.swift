@@ -1,9 +1,10 @@
 import WarrenAMQP
 import WarrenMessagesModel
 
-/// One message with its path, properties, headers and body, as lines of one width. They are made once, not for each frame.
+/// One message with its path, properties, headers and body, as lines of one width. They are made once, not for each
+/// frame.
 package struct MessagePage: Sendable {
-    /// What the lines were made of.
+    /// The inputs from which the lines were made.
     package struct Source: Hashable, Sendable {
         package var number: Int
         package var width: Int
@@ -11,10 +12,10 @@ package struct MessagePage: Sendable {
         var format: BodyFormat?
     }
 
-    /// Most headers that are shown, and most characters of each.
+    /// The maximum number of headers that are shown, and of characters in each value.
     private static let maxHeaders = 200
     private static let maxValueLength = 1_024
-    /// Most lines that are shown of a header such as a stack trace.
+    /// The maximum number of lines that are shown of one header, such as a stack trace.
     private static let maxValueLines = 200
 
     package let source: Source
@@ -31,7 +32,7 @@ package struct MessagePage: Sendable {
         format = formats.first { $0 == source.format } ?? formats[0]
         func clock(_ seconds: Int) -> String { local.dayAndTime(Double(seconds)) }
         addPath(of: message, clock: clock)
-        // The path has said what these headers mean. They come last, in case someone looks for them.
+        // The path already explains the broker's dead-letter headers, so they come last.
         let all = message.headerFields.prefix(Self.maxHeaders + 1)
         let isOfDeath = { (field: ReadMessage.Field) in
             ReadMessage.isDeathHeader(String(field.name.prefix { $0 != "[" }))
@@ -43,7 +44,7 @@ package struct MessagePage: Sendable {
         add("THE BROKER'S HEADERS", all.prefix(Self.maxHeaders).filter(isOfDeath), hasTypes: true, clock: clock)
     }
 
-    /// Where it was published, and each place where it has died.
+    /// Adds where the message was published, and each queue from which it was dead-lettered.
     private mutating func addPath(of message: ReadMessage, clock: (Int) -> String) {
         let deaths = message.deaths.prefix(Self.maxHeaders).reversed()
         let exchange = deaths.first?.exchange ?? message.exchange
@@ -68,8 +69,11 @@ package struct MessagePage: Sendable {
     }
 
     private static func words(reason: String?) -> String {
-        ["maxlen": "over the length limit", "delivery_limit": "over the delivery limit"][reason ?? ""] ?? reason
-            ?? "dead-lettered"
+        switch reason {
+        case "maxlen": "over the length limit"
+        case "delivery_limit": "over the delivery limit"
+        default: reason ?? "dead-lettered"
+        }
     }
 
     private mutating func add(_ title: String, _ fields: [ReadMessage.Field], hasTypes: Bool, clock: (Int) -> String) {
@@ -109,9 +113,11 @@ package struct MessagePage: Sendable {
         if body.isCut { add([("… only the first \(body.bytes.count.grouped) bytes are shown", .warning)]) }
     }
 
-    /// Wraps at any character and keeps all spaces, so that a text is shown as it was sent. Prose wraps between its phrases.
+    /// Wraps at any character and keeps all spaces, so that a text is shown as it was sent. Prose wraps between its
+    /// phrases.
     private mutating func add(_ phrases: [Phrase], indent: Int = 0, isProse: Bool = true) {
-        var (line, columns): ([Phrase], Int) = ([], 0)
+        var line: [Phrase] = []
+        var columns = 0
         for (text, role) in phrases {
             var part = ""
             if isProse, columns > indent, columns + TextWidth.of(text) > source.width,

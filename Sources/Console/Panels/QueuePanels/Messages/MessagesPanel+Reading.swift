@@ -33,7 +33,7 @@ extension PanelContext {
         return [MessagesPanel.change { $0.feed?.phase = .stopped }, .read(.stop(feed.ticket))]
     }
 
-    /// Starts an ended reading again: a new tail, a queue from its front, or a stream behind the latest message.
+    /// Starts an ended reading again: a new tail, a queue from its front, or a stream after the latest message.
     func readAgain() -> [PanelEffect] {
         guard let old = feed else { return [] }
         switch old.order {
@@ -62,7 +62,7 @@ extension PanelContext {
 }
 
 extension MessageFeed {
-    /// The code of an action that only changes the reading.
+    /// Makes the `run` closure of an action that only changes the reading.
     static func changing(_ change: @escaping @Sendable (inout MessageFeed) -> Void)
         -> @Sendable (any PanelContext) -> [PanelEffect]
     {
@@ -111,11 +111,13 @@ extension MessagesPanel {
         return []
     }
 
-    /// The editor has ended.
+    /// Takes the body that the editor returned, and asks where to publish it.
     package mutating func edited(_ body: [UInt8], _ state: any PanelContext) -> [PanelEffect] {
         guard let feed, let entry = feed.chosen.first, entry.number == feed.draft?.number else { return [] }
-        // Most editors end the last line.
-        let body = body.last == 10 && entry.message.body.last != 10 ? Array(body.dropLast()) : body
+        // Most editors add a newline at the end.
+        let newline = UInt8(ascii: "\n")
+        let hasAddedNewline = body.last == newline && entry.message.body.last != newline
+        let body = hasAddedNewline ? Array(body.dropLast()) : body
         self.feed?.draft?.body = body
         guard body != entry.message.body else { return [.note("edit: the body is unchanged; nothing was sent")] }
         return [
@@ -132,26 +134,33 @@ extension MessagesPanel {
             onlyInFiles = []
             return [.request(CountTaken(folder: folder))] + afterEvent(state)
         }
-        guard var settled = feed else { return [] }
-        let isLookedAt = state.panel == .messages || settled.sendBack != nil
-        let busyAt = state[QueuesPanel.self].move != nil ? state.now : isLookedAt ? state.inputAt : .zero
-        settled.touchedAt = max(settled.touchedAt, busyAt)
-        if settled.isHolding, state.now - settled.touchedAt >= MessageFeed.idleTime { return state.stopReading() }
-        defer { feed = settled }
+        guard var updated = feed else { return [] }
+        let isLookedAt = state.panel == .messages || updated.sendBack != nil
+        let busyAt: Duration =
+            if state[QueuesPanel.self].move != nil {
+                state.now
+            } else if isLookedAt {
+                state.inputAt
+            } else {
+                .zero
+            }
+        updated.touchedAt = max(updated.touchedAt, busyAt)
+        if updated.isHolding, state.now - updated.touchedAt >= MessageFeed.idleTime { return state.stopReading() }
+        defer { feed = updated }
         if state.panel == .messages {
             let layout = state.messagesLayout
-            if layout.groups == nil { settled.isInGroups = false }
-            settled.log.top = layout.top(of: settled.log)
-            if settled.openAt != nil || layout.preview != nil {
-                settled.settlePage(
-                    width: layout.pageWidth(isOpen: settled.openAt != nil, in: state.panelSize), clock: state.clock)
+            if layout.groups == nil { updated.isInGroups = false }
+            updated.log.top = layout.top(of: updated.log)
+            if updated.openAt != nil || layout.preview != nil {
+                updated.updatePage(
+                    width: layout.pageWidth(isOpen: updated.openAt != nil, in: state.panelSize), clock: state.clock)
             }
-            let last = max(0, (settled.page?.lines.count ?? 0) - layout.page.count)
-            settled.openAt = settled.openAt.map { max(0, min($0, last)) }
+            let last = max(0, (updated.page?.lines.count ?? 0) - layout.page.count)
+            updated.openAt = updated.openAt.map { max(0, min($0, last)) }
         }
-        let asks = settled.phase == .running && !settled.isAsking && settled.log.hasRoom
-        if asks { settled.isAsking = true }
-        return (asks ? [.read(.more(settled.ticket))] : []) + settled.settleSendBack(state)
+        let asks = updated.phase == .running && !updated.isAsking && updated.log.hasRoom
+        if asks { updated.isAsking = true }
+        return (asks ? [.read(.more(updated.ticket))] : []) + updated.advanceSendBack(state)
     }
 
     package mutating func perform(_ action: Action, _ state: any PanelContext) -> [PanelEffect]? {

@@ -1,7 +1,7 @@
 import WarrenChanges
 import WarrenMessagesModel
 
-/// The one browser for the messages of a queue, a tail and a stream.
+/// The browser for the messages of a queue, a tail and a stream.
 package struct MessagesPanel: BackgroundPanel {
     package static let title = PanelTitle(tab: "Messages", summary: "the messages of a queue, a stream or a tail")
     package static let polls: Set<Resource> = [.exchanges]
@@ -24,7 +24,7 @@ package struct MessagesPanel: BackgroundPanel {
 
     package static func activity(_ state: any PanelContext) -> Activity? {
         guard let feed = state.feed, feed.isActive, feed.file == nil else { return nil }
-        // The key that stops is meant for a move that runs.
+        // While a move is running, the stop key applies to the move.
         if feed.isQueue, state[QueuesPanel.self].move != nil { return nil }
         let name = feed.order.target.name
         let stop = state.keyName(of: .stopMove)
@@ -32,7 +32,7 @@ package struct MessagesPanel: BackgroundPanel {
             feed.isQueue
             ? "holding \((feed.hold?.held ?? 0).grouped) of \(name)  :messages shows them  \(stop) puts them back"
             : "\(feed.isTail ? "tail of" : "stream") \(name): \(feed.log.received.grouped) received  :messages shows it  \(stop) stops it"
-        // A tail that the user cannot see must not stay bound on its broker, nor messages be held there.
+        // Switching to another broker stops the reading, so that no tail stays bound and no messages stay held unseen.
         return Activity(line: state.panel == .messages ? nil : line, onSwitch: .stops, stop: state.stopReading())
     }
 
@@ -48,7 +48,7 @@ package struct MessagesPanel: BackgroundPanel {
 }
 
 extension Action {
-    /// The Exchanges panel offers it.
+    /// Tails the selected exchange of the Exchanges panel.
     static let tail = Action(
         name: "tail", defaultKeys: ["m"], label: "tail",
         description: "watch copies of messages passing through the exchange",
@@ -87,7 +87,7 @@ extension Action {
     static let changeReading = Action(
         name: "change-reading", defaultKeys: ["n"], label: "change",
         description: "read with another key, limit, offset or count",
-        group: .list, needs: [.feed, .gateForReading], footerRank: 4,
+        group: .list, needs: [.feed, .readingIsAllowed], footerRank: 4,
         run: { state in
             switch state.feed?.order {
             case .tail(let order): [.form(.tail(order, at: state.now))]
@@ -101,7 +101,7 @@ extension Action {
     static let readAgain = Action(
         name: "read-again", defaultKeys: ["r"], label: "restart",
         description: "read the queue or the tail again, or continue in the stream",
-        group: .list, needs: [.feed, .endedReading, .gateForReading], footerRank: 1,
+        group: .list, needs: [.feed, .endedReading, .readingIsAllowed], footerRank: 1,
         run: { $0.readAgain() })
 }
 
@@ -123,8 +123,9 @@ extension Precondition {
         state.messagesLayout.preview == nil ? openMessage.refusal(state) : nil
     }
 
-    /// A tail declares a queue and bindings, and a queue's messages are delivered; reading a stream changes nothing.
-    fileprivate static let gateForReading = Precondition { state in
+    /// Tailing declares a queue and bindings, and browsing a queue delivers its messages, so both count as changes.
+    /// Reading a stream changes nothing.
+    fileprivate static let readingIsAllowed = Precondition { state in
         state.feed?.isQueue == true || state.feed?.isTail == true ? state.writeGuard.refusal(at: state.now) : nil
     }
 
@@ -136,7 +137,7 @@ extension Precondition {
 }
 
 extension Mutation {
-    /// Begins a tail. The change ends when the queue is bound; the tail goes on.
+    /// Begins a tail. The change is complete once the queue is bound, but the tail continues.
     static func tail(_ order: TailOrder, _ ticket: Ticket) -> Mutation {
         Mutation(
             words: Words(verb: "tail", inProgress: "Tailing", noun: "exchange", title: order.exchange.name),

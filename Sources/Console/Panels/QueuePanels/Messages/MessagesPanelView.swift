@@ -6,21 +6,23 @@ struct MessagesLayout {
     let box: Rect
     let rows: Range<Int>
     let words: Rect
-    /// Under the list; nil on a low screen.
+    /// The groups, under the list; nil if the screen is too short.
     let groups: Rect?
     /// The selected message: beside the list on a wide screen, under it on a tall one.
     let preview: Rect?
     /// The rows of the open message.
     let page: Range<Int>
 
-    /// The rows between tabs and footer at 80×24: the preview leaves the list at least these.
+    /// From this width on, the preview stands beside the list.
+    private static let sideBySideColumns = 110
+    /// The rows between the tabs and the footer at 80×24. The list keeps at least this many rows above a preview.
     private static let standardBody = ChromeLayout(Size(columns: 80, rows: 24)).panel.rows
 
     init(_ size: Size, groups groupCount: Int) {
         let whole = Rect(size)
         page = (0..<size.rows).dropFirst().dropLast()
         let side: Rect
-        if size.columns >= 110 {
+        if size.columns >= Self.sideBySideColumns {
             side = whole.share(0, of: 2)
             preview = whole.share(1, of: 2)
         } else {
@@ -78,7 +80,7 @@ enum MessagesPanelView {
         drawList(feed, state, layout, &canvas)
         if let area = layout.groups { drawGroups(feed, state, in: area, &canvas) }
         guard let preview = layout.preview else { return }
-        // Half of the rows stay with the message, so that the boxes under it do not move with each message.
+        // The message gets at least half of the rows, so that the boxes under it do not move with each message.
         let needed = max(2 + (feed.page?.lines.count ?? 0), whole.rows / 2)
         let id = feed.order.target
         let area = RelatedObjects.fill(preview, under: needed, state, &canvas) {
@@ -133,7 +135,7 @@ enum MessagesPanelView {
 
     private typealias Cells = (head: String, isFigure: Bool, role: ThemeRole, text: (MessageLog.Entry) -> String)
 
-    /// The columns before the body; the last ones give way first.
+    /// The columns before the body; the last ones are dropped first if there is no room.
     private static func columns(_ feed: MessageFeed, _ state: any PanelContext) -> [Cells] {
         let now = Int(min(max(state.wallTime, 0), 1e12))
         let place: Cells =
@@ -160,7 +162,7 @@ enum MessagesPanelView {
         let log = feed.log
         let end = canvas.size.columns - 1
         let shown = log.rows.dropFirst(top).prefix(max(0, canvas.size.rows - 1))
-        // The latest messages count too, so that the columns do not move with every message.
+        // The latest messages are measured too, so that the columns do not move with every message.
         let measured = shown + log.rows.suffix(20)
         var pen = 3
         for column in columns(feed, state) {

@@ -25,8 +25,8 @@ extension Action {
 }
 
 extension Mutation {
-    /// Moves, copies, saves, restores or drops messages in the background. `holder` is the reading that holds the listed
-    /// ones, and `summary` the first sentence of its confirmation.
+    /// Moves, copies, saves, restores or drops messages in the background. `holder` is the reading that holds the
+    /// listed ones, and `summary` the first sentence of its confirmation.
     package static func move(_ order: MoveOrder, heldBy holder: Ticket? = nil, summary: String? = nil) -> Mutation {
         let (verb, inProgress) = order.verbs
         return Mutation(
@@ -66,6 +66,8 @@ extension Mutation {
 
 extension BrokerServices {
     /// Carries out an order, and posts its progress.
+    ///
+    /// - Throws: If no AMQP address is known, or the mover's error.
     package func move(_ order: MoveOrder, heldBy holder: Ticket? = nil) async throws(EndpointError) -> MoveTally {
         let holding = holder.flatMap { worker(MessageFeedWorker.self).mover(of: $0) }
         guard let mover = holding ?? mover else { throw .notBegun("the move", reason: "no AMQP address is known") }

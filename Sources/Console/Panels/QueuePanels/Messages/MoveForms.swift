@@ -8,8 +8,9 @@ extension Form {
     private enum MoveMode: String, CaseIterable { case move, copy }
     private enum AfterSaving: String, CaseIterable { case keep = "keep them", remove = "remove them" }
 
-    /// Moves or copies the messages of a queue: to a queue, through an exchange, or back to where they failed. `sendsBack`
-    /// chooses the last of these beforehand. `ticket` is for the reading that sending back begins with.
+    /// Moves or copies the messages of a queue: to a queue, through an exchange, or back to where they failed.
+    /// `sendsBack` preselects the last of these. Sending back starts by reading the queue, and `ticket` identifies that
+    /// reading.
     package static func move(from queue: QueueID, sendsBack: Bool, copies: String?, _ ticket: Ticket, at now: Duration)
         -> Form
     {
@@ -28,23 +29,26 @@ extension Form {
             else {
                 throw Problem(.count, "all, or a count from 1 to \(limit.grouped)")
             }
-            (order.count, order.safetyCopies) = (count, safetyCopies(copies, fields))
+            order.count = count
+            order.safetyCopies = safetyCopies(copies, fields)
             return (order.target == .origin ? Mutation.browse(order.look, ticket, for: order) : .move(order))
                 .withPreview
         }.overAMQP
     }
 
-    /// The same for the messages that are chosen in the browser; with `body`, for one that was edited. `notes` is
+    /// Moves or copies the messages that are chosen in the browser. `body` is the new body of an edited one. `notes` is
     /// the directory for ``RestoreNotes``.
     package static func move(
         _ choice: MessageChoice, body: [UInt8]? = nil, copies: String?, notes: String? = nil, at now: Duration
     ) -> Form {
         let sendsBack = choice.messages.allSatisfy { $0.failure != nil }
         let summary = choice.words + (body.map { " It gets the new body (\($0.count.counting("byte")))." } ?? "")
-        let own = !sendsBack && (body != nil && choice.holder != nil || choice.file != nil) ? choice.from.name : ""
+        let isEditedInQueue = body != nil && choice.holder != nil
+        let belongsInOwnQueue = isEditedInQueue || choice.file != nil
+        let suggestedTarget = belongsInOwnQueue && !sendsBack ? choice.from.name : ""
         return Form(
             body == nil ? "Move messages of \(choice.from.name)" : "Publish the edited message", verb: "Start",
-            fields: targetFields(in: choice.from.vhost, to: own, sendsBack: sendsBack) + [
+            fields: targetFields(in: choice.from.vhost, to: suggestedTarget, sendsBack: sendsBack) + [
                 .choice(.mode, choice.holder == nil ? [.copy] : MoveMode.allCases)
             ] + safetyField(choice.holder == nil ? nil : copies), at: now
         ) { fields throws(Problem) in
@@ -83,8 +87,15 @@ extension Form {
         fields[.safetyCopy].isOn ? copies : nil
     }
 
+    private static let maxFilterBytes = 500
+
+    /// Parses a filter of messages.
+    ///
+    /// - Throws: A problem of `field` if the text is too long or is not a valid filter.
     package static func selection(_ text: String, field: FieldKey) throws(Problem) -> MessageSelection {
-        guard text.utf8.count <= 500 else { throw Problem(field, "a filter has at most 500 bytes") }
+        guard text.utf8.count <= maxFilterBytes else {
+            throw Problem(field, "a filter has at most \(maxFilterBytes) bytes")
+        }
         do throws(MessageSelection.Problem) { return try MessageSelection(parsing: text) } catch {
             throw Problem(field, error.text)
         }
@@ -95,7 +106,7 @@ extension Form {
         return [
             .text(.target, to).completing(
                 .destinations(in: vhost, exchangesIf: { $0[.targetType].chosen(TargetType.self) == .exchange })),
-            // A name that is typed means a queue.
+            // Typing a name switches the target from the origin to a queue.
             sendsBack ? kind.following { ($0[.target].text.isEmpty ? TargetType.origin : .queue).rawValue } : kind,
         ]
     }

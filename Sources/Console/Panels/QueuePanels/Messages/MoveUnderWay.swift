@@ -4,12 +4,12 @@ package import WarrenMessagesModel
 package struct MoveUnderWay: Hashable, Sendable {
     package var order: MoveOrder
     let startedAt: Duration
-    /// Its progress.
     package var tally = MoveTally()
     /// Whether it was told to stop.
     package var isStopping = false
 
-    /// Its progress as text, for the line that every panel shows. `stopKey` is nil on another broker.
+    /// Its progress as text, for the line that every panel shows. `stopKey` is nil while the console shows another
+    /// broker.
     package func words(at now: Duration, stopKey: String?) -> String {
         let what =
             "\(order.verbs.inProgress) \(order.from.name)" + (order.namesTarget ? " → \(order.target.words)" : "")

@@ -7,10 +7,12 @@ package import WarrenMessagesModel
 package struct QueueCopy: Hashable, Sendable {
     package static let label = "keep a copy of the messages"
 
-    /// About what a line has besides the body.
-    private static let lineBytes = 200
+    /// The approximate size of a message's line in the file, without the body.
+    static let lineOverheadBytes = 200
     /// How long the statistics may take to show that the queue is empty.
-    private static let patience: Duration = .seconds(20)
+    private static let statisticsTimeout: Duration = .seconds(20)
+    /// How often the queue's count is read during that time.
+    private static let pollInterval: Duration = .milliseconds(250)
 
     package let queue: QueueID
     package let path: String
@@ -32,7 +34,7 @@ package struct QueueCopy: Hashable, Sendable {
     }
 
     private func radius(_ found: QueueInfo, undo: Undo?, _ condition: String) -> BlastRadius {
-        let bytes = both(found.messageBytesReady, found.messagesReady).map { $0 &+ $1 &* Self.lineBytes }
+        let bytes = both(found.messageBytesReady, found.messagesReady).map { $0 &+ $1 &* Self.lineOverheadBytes }
         let size = bytes.map { "about \(Figures.bytes($0))" } ?? "of unknown size"
         return BlastRadius(undo: undo) { age in
             [
@@ -43,7 +45,7 @@ package struct QueueCopy: Hashable, Sendable {
         }
     }
 
-    /// A move into the file, under the words of the change that it replaces.
+    /// A move into the file that is described like the purge or deletion that it replaces.
     private func mutation(inPlaceOf plain: Mutation, perform: @escaping Mutation.Work) -> Mutation {
         let move = Mutation.move(order)
         return Mutation(
@@ -57,7 +59,8 @@ package struct QueueCopy: Hashable, Sendable {
             }, usesAMQP: true, job: .move, didEnd: move.didEnd, removes: plain.removes)
     }
 
-    /// Takes the ready messages into the file. No purge follows, which would hit messages that came meanwhile.
+    /// Moves the ready messages into the file. No purge follows, because it would delete messages that arrived
+    /// meanwhile.
     package func purge(inPlaceOf plain: Mutation) -> Mutation {
         var purge = mutation(inPlaceOf: plain) { context throws(EndpointError) in
             .moved(try await context.move(order), by: order)
@@ -71,7 +74,7 @@ package struct QueueCopy: Hashable, Sendable {
         return purge
     }
 
-    /// Takes the ready messages into the file, and deletes the queue if it is then empty.
+    /// Moves the ready messages into the file, and deletes the queue if it is then empty.
     func delete(inPlaceOf plain: Mutation) -> Mutation {
         var deletion = mutation(inPlaceOf: plain) { context throws(EndpointError) in
             var tally = try await context.move(order)
@@ -136,27 +139,30 @@ package struct QueueCopy: Hashable, Sendable {
                     vhost: queue.vhost, name: queue.name, ifEmpty: isClassic, ifUnused: isClassic)
                 return nil
             }
-            if emptySince == nil, .now - start > (isClassic ? lag / 2 : min(Self.patience, lag * 3)) {
+            let timeout = isClassic ? lag / 2 : min(Self.statisticsTimeout, lag * 3)
+            if emptySince == nil, .now - start > timeout {
                 return found.messages.map { "it still has \(Figures.messages($0)), unacked or new" }
                     ?? "its count is not known"
             }
-            do { try await Task.sleep(for: .milliseconds(250)) } catch { throw .cancelled }
+            do { try await Task.sleep(for: Self.pollInterval) } catch { throw .cancelled }
         }
     }
 }
 
 extension Mutation {
-    /// What a change with a copy has really done: a queue may have stayed, and there may be nothing to restore.
+    /// Adjusts a change with a copy to its outcome. The queue may not have been deleted, and there may be nothing to
+    /// restore.
     package func ended(with tally: MoveTally) -> Mutation {
         var ended = self
         if tally.problem != nil, let restore = undo?.steps.last {
-            (ended.removes, ended.undo) = (nil, .restoring(restore, to: target))
+            ended.removes = nil
+            ended.undo = .restoring(restore, to: target)
         }
         if tally.moved == 0 { ended.undo?.steps.removeAll { $0.job != nil } }
         return ended
     }
 
-    /// Adds the switch "keep a copy"; `keeping` makes the change that is meant while it is on.
+    /// Adds the switch "keep a copy"; `keeping` makes the change that runs if the switch is on.
     func offering(_ copy: QueueCopy?, _ keeping: @escaping @Sendable (QueueCopy, Mutation) -> Mutation) -> Mutation {
         guard let copy else { return self }
         var offer = self
@@ -210,6 +216,19 @@ extension Action {
 
 /// Reads the folder of the copies, and opens a menu of them, the newest first.
 struct ListCopies: Request {
+    /// The entries of the menu for one copy, in their order.
+    private enum Command: String, CaseIterable {
+        case restore, remove, browse
+
+        var title: String {
+            switch self {
+            case .restore: "restore to its queue"
+            case .remove: "remove the file"
+            case .browse: "browse and search"
+            }
+        }
+    }
+
     private struct Found: Sendable {
         let path: String
         let bytes: Int
@@ -259,14 +278,15 @@ struct ListCopies: Request {
             place, _ in
             let next = ChoiceMenu(
                 title: lines[place].1, verb: "run", key: "U",
-                choices: [(" ", "restore to its queue"), (" ", "remove the file"), (" ", "browse and search")],
+                choices: Command.allCases.map { (" ", $0.title) },
                 cursor: 0
             ) { choice, state in
-                if choice == 2 { return [.request(OpenFile(path: found[place].path))] }
+                let command = Command.allCases[choice]
+                if command == .browse { return [.request(OpenFile(path: found[place].path))] }
                 if let refusal = state.writeGuard.refusal(at: state.now) {
-                    return [.refuse("\(choice == 0 ? "restore" : "remove"): \(refusal)")]
+                    return [.refuse("\(command.rawValue): \(refusal)")]
                 }
-                return choice == 0 ? [restore(found[place])] : [.confirm(removal(of: found[place]))]
+                return command == .restore ? [restore(found[place])] : [.confirm(removal(of: found[place]))]
             }
             return [.dialog(next)]
         }

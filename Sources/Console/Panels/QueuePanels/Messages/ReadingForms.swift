@@ -2,7 +2,7 @@ import Foundation
 import WarrenMessagesModel
 
 extension Form {
-    /// Asks how to tail an exchange; the fields begin with an order's values.
+    /// Asks how to tail an exchange; the fields start with the values of `order`.
     static func tail(_ order: TailOrder, at now: Duration) -> Form {
         let rates = "\(TailOrder.rates.lowerBound) to \(TailOrder.rates.upperBound)"
         let fields: [Field] = [
@@ -57,7 +57,7 @@ extension StreamStart {
             self = .ago(Int(count) * unit)
         } else {
             let whole = text + "T00:00:00Z".suffix(max(1, 20 - text.count))
-            // The parser accepts the 31st of February, so the time must come back as it was typed.
+            // The parser accepts the 31st of February, so check that the date formats to the same text.
             guard let date = try? Date(whole, strategy: .iso8601), date.formatted(.iso8601) == whole else { return nil }
             self = .time(Int(date.timeIntervalSince1970) - Int(utcOffset.components.seconds))
         }

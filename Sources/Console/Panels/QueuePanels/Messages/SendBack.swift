@@ -1,7 +1,7 @@
 package import WarrenMessagesModel
 
-/// Sending back from the list of queues. Only the messages themselves say where they go, so they are read and held first,
-/// and the confirmation then lists their destinations.
+/// Sending back from the list of queues. Only the messages themselves say where they go, so they are read and held
+/// first, and the confirmation then lists their destinations.
 package struct SendBack: Sendable {
     /// The user's order, with the whole queue as its source.
     package let order: MoveOrder
@@ -11,14 +11,14 @@ package struct SendBack: Sendable {
 }
 
 extension MessageFeed {
-    /// Asks once the messages are read, and puts back what is left after the answer.
-    mutating func settleSendBack(_ state: any PanelContext) -> [PanelEffect] {
+    /// Asks for confirmation once the messages are read. After the answer, it puts the remaining messages back.
+    mutating func advanceSendBack(_ state: any PanelContext) -> [PanelEffect] {
         guard let sendBack, isActive, hold?.isReading == false, state.dialog == nil, state[QueuesPanel.self].move == nil
         else { return [] }
         var order = sendBack.order.listing(log.rows.map(\.message), waiting: hold?.waiting ?? 0)
         if !sendBack.isAsked, !order.listed.isEmpty || order.remainder > 0 {
             self.sendBack?.isAsked = true
-            // Where a "no" would cost messages, the user has agreed before they were read.
+            // If putting the messages back could lose some, the user has already confirmed before they were read.
             order.isReviewed = hold?.isHarmedByReturn != true
             let move = Mutation.move(order, heldBy: ticket)
             return [order.isReviewed ? .confirm(move) : .send(move)]

@@ -62,7 +62,7 @@ extension PolledList<Page<QueueInfo>> {
         "queues without statistics",
         fetch: { endpoint, vhost throws(EndpointError) in try await fetchEveryQueue(endpoint, vhost: vhost) })
 
-    /// Requests them; the page is empty and not whole if they are too many.
+    /// Requests every queue. If there are too many, the page is empty and has only their number.
     package static func fetchEveryQueue(_ endpoint: any Inspecting, vhost: String?) async throws(EndpointError) -> Page<
         QueueInfo
     > {

@@ -10,11 +10,12 @@ enum PolicyMiss: Hashable {
     /// Another policy has a higher priority.
     case outranked(by: String)
 
-    /// For a policy that matches the queue. Nil if the policy applies, or the reason is unknown.
+    /// Finds the reason for a policy whose pattern matches the queue. Returns nil if the policy applies, or the reason
+    /// is unknown.
     fileprivate init?(_ policy: PolicyInfo, _ queue: QueueInfo, among policies: [PolicyInfo]) {
         let type = queue.type ?? .classic
         guard !policy.holds(for: queue) else { return nil }
-        // A queue without a type is one of LavinMQ, which has other rules.
+        // A queue without a type belongs to LavinMQ, which has other rules.
         if queue.type != nil, let setting = policy.settings(lackedBy: type, in: .rabbitMQ4).first {
             self = .unsupported(setting: setting, type: type)
             return
@@ -25,7 +26,7 @@ enum PolicyMiss: Hashable {
         self = winner.priority == policy.priority ? .tied(with: winner.name) : .outranked(by: winner.name)
     }
 
-    /// Whether the author of the policy has probably not meant it.
+    /// Whether the author of the policy probably did not intend this.
     var isSurprising: Bool { if case .outranked = self { false } else { true } }
 
     var words: String {
@@ -38,7 +39,7 @@ enum PolicyMiss: Hashable {
 }
 
 extension PolicyInfo {
-    /// The queues that the policy matches and does not apply to, by name; none for a pattern that cannot be read here.
+    /// The queues that the policy matches and does not apply to, sorted by name. Empty if the pattern cannot be parsed.
     func misses(
         in queues: [QueueInfo], among policies: [PolicyInfo], budget: inout Pattern.Budget
     ) throws(Pattern.LimitReached) -> [(queue: QueueID, why: PolicyMiss)] {

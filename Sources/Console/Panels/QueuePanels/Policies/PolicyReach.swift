@@ -7,7 +7,9 @@ struct PolicyReach: Hashable, Sendable {
     let read: Int
     let total: Int
 
-    /// Reads it. Throws `EndpointError.notFound` if it no longer exists.
+    /// Reads the policy and the first page of its vhost's queues.
+    ///
+    /// - Throws: `EndpointError.notFound` if the policy no longer exists.
     static func read(
         _ endpoint: any Inspecting, _ id: ObjectID, isOperator: Bool = false
     ) async throws(EndpointError) -> PolicyReach {

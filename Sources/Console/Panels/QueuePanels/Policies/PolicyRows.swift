@@ -4,7 +4,7 @@ import WarrenPattern
 struct ListedPolicy: Sendable {
     package let info: PolicyInfo
     let queueCount: Int?
-    /// Whether it loses on a queue that it matches.
+    /// Whether the policy unexpectedly does not apply to a queue that it matches, or could not be checked.
     let isMarked: Bool
 }
 
@@ -65,7 +65,7 @@ extension PolicyInfo {
         definition.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }.joined(separator: " ")
     }
 
-    /// Whether the form can hold it: its texts and settings stay the same.
+    /// Whether the form can edit the policy without altering its texts or settings.
     var canBeTyped: Bool {
         let text = Form.text(of: definition)
         return [vhost, name, pattern, text].allSatisfy(Form.Field.holds)

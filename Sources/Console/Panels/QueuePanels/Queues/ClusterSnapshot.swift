@@ -9,8 +9,9 @@ package struct ClusterSnapshot: Hashable, Sendable {
     package var nodes: [ClusterNode]
     package var links: [FaultState.Link] = []
 
-    /// Reads nodes, queues and injected faults. Throws the endpoint's error, or `notFound` if a node of the fault does
-    /// not exist.
+    /// Reads nodes, queues and injected faults.
+    ///
+    /// - Throws: The endpoint's error, or `notFound` if a node of the fault does not exist.
     package static func read(
         _ endpoint: any Inspecting, for fault: Fault? = nil
     ) async throws(EndpointError) -> ClusterSnapshot {
@@ -36,9 +37,11 @@ package struct ClusterSnapshot: Hashable, Sendable {
         return reading
     }
 
-    /// Reads it before the leaders are spread. Throws if the broker would move mirrored classic queues too: RabbitMQ 3
-    /// moves such a queue by deleting every copy but the one on the new node, and that copy may lack messages
-    /// (`rabbit_mirror_queue_misc:transfer_leadership`).
+    /// Reads the cluster before the leaders are spread.
+    ///
+    /// - Throws: If the broker would move mirrored classic queues too. RabbitMQ 3 moves such a queue by deleting every
+    ///   copy but the one on the new node, and that copy may lack messages
+    ///   (`rabbit_mirror_queue_misc:transfer_leadership`).
     static func readLeaders(_ endpoint: any Inspecting) async throws(EndpointError) -> ClusterSnapshot {
         let broker = try await endpoint.capabilities()
         if broker.product == .rabbitMQ, broker.mirrorsQueues {
@@ -118,7 +121,7 @@ package struct ClusterSnapshot: Hashable, Sendable {
 }
 
 extension Fault {
-    /// The nodes it is about.
+    /// The nodes that the fault affects.
     package var nodes: [String] {
         switch self {
         case .node(let name, _): [name]

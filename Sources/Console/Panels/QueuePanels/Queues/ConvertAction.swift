@@ -34,7 +34,7 @@ extension PanelContext {
         .convert(Conversion.order(for: id, safetyCopies: copiesDirectory))
     }
 
-    /// The question before converting the marked queues. Those that cannot be converted are left out.
+    /// The confirmation for converting the marked queues. Those that cannot be converted are left out.
     fileprivate var conversions: BulkDialog {
         let marked = markedRows.compactMap(\.queue)
         let leftOut = marked.compactMap { queue in

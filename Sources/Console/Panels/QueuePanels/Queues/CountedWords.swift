@@ -4,6 +4,8 @@ import WarrenPattern
 extension CountedQueues {
     /// From this width on, the border of the list has room for reasons.
     private static let wide = 140
+    /// Figures that are older than this many polling intervals are shown as a warning.
+    private static let intervalsUntilOld = 3
 
     /// The nodes that give no metrics, and the age of the figures on the screen. The header has the age of the counts.
     package func summary(_ state: any PanelContext) -> [(String, ThemeRole)] {
@@ -15,7 +17,7 @@ extension CountedQueues {
         }
         let times = state.queuesOnScreen.compactMap { readAt[$0] }
         guard let age = times.min().map({ max(.zero, state.viewedAt - $0) }) else { return parts }
-        let isOld = age > max(state.monitor.interval, PollingLimits.minRemoteListInterval) * 3
+        let isOld = age > max(state.monitor.interval, PollingLimits.minRemoteListInterval) * Self.intervalsUntilOld
         let role: ThemeRole = isOld ? .warning : .dim
         switch counts.source {
         case .prometheus: parts.append(("rates \(Figures.age(age)) old", role))
@@ -39,7 +41,7 @@ extension CountedQueues {
 }
 
 extension QueueCounts.Missing {
-    /// One sentence for a person.
+    /// Tells the user which node is missing, and how its queues are counted instead.
     var sentence: String {
         "\(node) does not report metrics (\(reason)). Its queues are counted every "
             + "\(Figures.age(QueueCounts.missingNodesInterval))."
@@ -53,7 +55,7 @@ extension MonitorState {
     /// Whether the list has all queues with all their figures.
     var hasAllQueues: Bool { queues.value.map { counted == nil && $0.itemCount >= $0.totalCount } ?? false }
 
-    /// Whether the lists are the same as in the previous state, with all that the rows of the queues are made of.
+    /// Whether the lists, and everything else that the queues' rows are built from, are the same as in `old`.
     package func hasSameLists(as old: MonitorState) -> Bool {
         history.queueUpdates == old.history.queueUpdates && queues.sampledAt == old.queues.sampledAt
             && pendingPurges == old.pendingPurges && listedQueues == old.listedQueues

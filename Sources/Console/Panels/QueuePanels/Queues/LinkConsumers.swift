@@ -16,7 +16,7 @@ enum LinkConsumers {
         return lines
     }
 
-    /// What to request of the open queue: with its links, if it has any and the broker lists them.
+    /// Adds the links to the request for the open queue, if the queue has any and the broker lists them.
     static func request(_ target: DetailTarget, _ id: QueueID, _ monitor: MonitorState) -> DetailTarget {
         guard let queue = monitor.queue.value, queue.id == id, monitor.capabilities?.listsSessions == true,
             queue.consumerDetails?.contains(where: \.isLink) == true

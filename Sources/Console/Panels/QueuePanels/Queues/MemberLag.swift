@@ -1,6 +1,7 @@
 /// A member of a quorum queue that does not keep up with the leader.
 struct MemberLag: Hashable, Sendable {
-    /// The broker asks the members one after another, so under load their logs always differ a little.
+    /// A member lags if it is at least this many entries behind. The broker asks the members one after another, so
+    /// under load their logs always differ a little.
     static let leastEntries = 1_000
 
     let node: String
@@ -24,13 +25,16 @@ struct MemberLag: Hashable, Sendable {
         entries.map { "\(node) is \($0.grouped) log entries behind" } ?? "\(node) does not answer"
     }
 
-    /// What it means that some of a number of members lag.
+    /// Describes the lagging members, and what they mean for confirms in a queue of `members` members.
     static func sentence(_ lags: [MemberLag], members: Int) -> String {
-        let spare = members - lags.count - (members / 2 + 1)
+        let majority = members / 2 + 1
+        let spare = members - lags.count - majority
         let outlook =
-            spare < 0
-            ? "Confirms wait until a majority has caught up."
-            : spare == 0 ? "If one more member fails, confirms stop." : "A majority keeps up."
+            switch spare {
+            case ..<0: "Confirms wait until a majority has caught up."
+            case 0: "If one more member fails, confirms stop."
+            default: "A majority keeps up."
+            }
         return "Member \(lags.map(\.words).joined(separator: ", ")). \(outlook)"
     }
 }

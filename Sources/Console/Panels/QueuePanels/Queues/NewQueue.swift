@@ -7,7 +7,9 @@ private struct NewQueue {
     private(set) var settings: QueueSettings
     private(set) var deadLetters: (id: QueueID, settings: QueueSettings)?
 
-    /// `namesClassic`: whether the type of a classic queue is declared. The form refuses only what RabbitMQ would refuse.
+    /// Reads the fields of the form. `namesClassic` says whether a classic queue is declared with an explicit type.
+    ///
+    /// - Throws: A problem only for values that RabbitMQ would refuse.
     init(_ fields: [Form.Field], namesClassic: Bool, isRabbitMQ: Bool) throws(Form.Problem) {
         id = QueueID(vhost: fields[.vhost].text, name: fields[.name].text)
         try Form.check(name: id.name, field: .name, what: "a queue")
@@ -26,7 +28,7 @@ private struct NewQueue {
             throw Form.Problem(key, "a stream has none; set x-max-age or x-max-length-bytes in the arguments")
         }
         if let length = try Self.number(fields[.maxLength], of: "messages") {
-            // The default, drop-head, would discard messages that their publishers take for delivered.
+            // The default, drop-head, would discard messages that their publishers believe were delivered.
             arguments["x-max-length"] = .integer(length)
             arguments["x-overflow"] = "reject-publish"
         }
@@ -37,12 +39,14 @@ private struct NewQueue {
             // The default exchange reaches every queue by its name, so no exchange or binding is needed.
             arguments["x-dead-letter-exchange"] = ""
             arguments["x-dead-letter-routing-key"] = .string(name)
-            // Without these a quorum queue may lose dead letters (https://www.rabbitmq.com/docs/quorum-queues#dead-lettering).
+            // Without these a quorum queue may lose dead letters
+            // (https://www.rabbitmq.com/docs/quorum-queues#dead-lettering).
             if type == .quorum {
                 arguments["x-dead-letter-strategy"] = "at-least-once"
                 arguments["x-overflow"] = "reject-publish"
             }
-            // A dead letter arrives with its failed deliveries, so RabbitMQ 4's default limit would drop it at the first look.
+            // A dead letter keeps its delivery count, so RabbitMQ 4's default limit would drop it when it is first
+            // browsed.
             let noLimit: [String: JSONValue] =
                 type == .quorum && isRabbitMQ
                 ? ["x-delivery-limit": .integer(QueueBehaviour.unreachableDeliveryLimit)] : [:]
@@ -64,7 +68,7 @@ private struct NewQueue {
         return Int(number)
     }
 
-    /// Everything that is created. A plain queue needs no words.
+    /// Describes everything that is created. Empty for a plain queue.
     var sentences: [String] {
         guard deadLetters != nil || !settings.arguments.isEmpty else { return [] }
         let first = "Creates \(id.name) with \(Form.text(of: settings.arguments))."
@@ -87,7 +91,7 @@ private struct NewQueue {
                         "the declaration",
                         reason: "\(id.name) already exists; a policy can give it a dead-letter exchange")
                 }
-                // It comes first, so that no dead letter is without a target.
+                // The dead-letter queue is declared first, so that every dead letter has a target.
                 if try await context.endpoint.existingQueue(dead) == nil {
                     _ = try await Mutation.declareQueue(dead, deadSettings).perform(context)
                 }
@@ -102,7 +106,7 @@ extension Form {
     ) -> Form {
         // Most clients declare classic queues without a type, and most brokers refuse that if the queue was declared
         // with one (406). RabbitMQ adds the vhost's default type to such declarations, so there the type must be named.
-        // In RabbitMQ 4 every vhost has one, also if the broker does not say so.
+        // In RabbitMQ 4 every vhost has one, even if the broker does not report it.
         let isRabbitMQ4 = endpoint?.product == .rabbitMQ && endpoint?.isAtLeast(4, 0) == true
         let withDefaultType = vhosts.filter { $0.defaultQueueType != nil }.map(\.name)
         @Sendable func queue(_ fields: [Field]) throws(Problem) -> NewQueue {
@@ -134,7 +138,7 @@ package struct QueueOrder: Sendable {
     package var type: String?
     package var hasDeadLetterQueue = false
     package var maxLength: Int?
-    /// Seconds.
+    /// The time until a message expires, in seconds.
     package var messageTTL: Int?
     package var isDurable = true
     package var isAutoDelete = false

@@ -1,7 +1,7 @@
 /// The boxes of all parts of a queue's detail, on a screen that has room for them together. Each part gets its whole
 /// width, so that a large screen cuts nothing that a small one shows.
 struct PaneGrid {
-    /// The rows of a part's box on a screen of 80×24: a part gets no fewer here unless it needs fewer.
+    /// The rows of a part's box on a screen of 80×24. In the grid, a part gets at least this many if it needs them.
     private static let leastRows = 9
 
     /// The box of each part. The first band begins at row 0.

@@ -71,8 +71,8 @@ extension PanelContext {
         return [.confirmAll(bulkQuestion(change, checks))]
     }
 
-    /// The question before purging or deleting the marked queues. Queues that cannot be changed are left out, and the question
-    /// names them.
+    /// The confirmation for purging or deleting the marked queues. It mentions the queues that cannot be changed, which
+    /// are left out.
     private func bulkQuestion(_ change: QueueChange, _ checks: [QueueCheck]) -> BulkDialog {
         func refusal(_ queue: QueueInfo) -> String? { checks.compactMap { $0.refusal(queue, self) }.first }
         let all = markedRows.compactMap(\.queue)
@@ -95,13 +95,20 @@ extension PanelContext {
             let more = rest > 0 ? ", and \(rest.grouped) more" : ""
             others.append("Left out: \(leftOut.name) (\(reason))\(more).")
         }
-        // On a broker with many queues, a row may have only its counts: it may be a stream, or hold messages back.
+        // On a broker with many queues, a row may have only its counts. Such a queue might be a stream, or hold delayed
+        // messages.
         let unchecked = marked.count { monitor.hasOnlyCounts(of: $0.id) }
-        let isMuch = ready &+ unacked &+ held > BlastRadius.typedNameLimit
+        let hasManyMessages = ready &+ unacked &+ held > BlastRadius.typedNameLimit
         let typingReason: String? =
-            unknown > 0
-            ? "No message count for \(words(unknown))"
-            : isMuch ? "Many messages" : unchecked > 0 ? "\(words(unchecked)) not checked yet" : nil
+            if unknown > 0 {
+                "No message count for \(words(unknown))"
+            } else if hasManyMessages {
+                "Many messages"
+            } else if unchecked > 0 {
+                "\(words(unchecked)) not checked yet"
+            } else {
+                nil
+            }
         let ids = marked.map(\.id)
         let plain = BulkDialog.Variant(mutations: ids.map { change.mutation($0) }, typingReason: typingReason) {
             [others] age in ["\(loss) (as listed \(age) ago)."] + others

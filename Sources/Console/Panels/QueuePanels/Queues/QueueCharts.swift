@@ -19,8 +19,8 @@ package enum QueueCharts {
 }
 
 extension QueuePoint {
-    /// A rate. RabbitMQ leaves out the rate of an event that never happened, so a missing rate is 0 if others are
-    /// there.
+    /// Reads one of the rates. RabbitMQ leaves out the rate of an event that never happened, so a missing rate is 0 if
+    /// others are there.
     fileprivate func rate(_ path: KeyPath<QueuePoint, Double?>) -> Double? {
         self[keyPath: path] ?? (publish == nil && deliver == nil && ack == nil ? nil : 0)
     }

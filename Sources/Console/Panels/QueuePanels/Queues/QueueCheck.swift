@@ -17,15 +17,15 @@ struct QueueCheck: Sendable {
         queue.exclusive == true ? "the queue is exclusive to the connection that declared it" : nil
     }
 
-    /// For actions over the management API. The embedded broker is asked without URLs.
+    /// The management API must be able to name the queue in a URL. The embedded broker needs no URLs.
     static let addressable = QueueCheck { queue, state in
         state.isEmbedded ? nil : queue.vhost.urlProblem ?? queue.name.urlProblem ?? queue.name.amqpProblem
     }
 
     static let notProtected = QueueCheck { queue, _ in queue.protection }
 
-    /// The queue's own figures may be older than the list of nodes, and the other way round. A drained node has
-    /// stopped its members.
+    /// Checks both the queue's state and the list of nodes, because either may be out of date. A drained node counts as
+    /// down, because it has stopped its members.
     static let hasMajority = QueueCheck { queue, state in
         let down = (state.monitor.nodes.value ?? []).filter { $0.running == false || $0.beingDrained == true }.map(
             \.name)

@@ -14,9 +14,15 @@ enum QueueDetailView {
             words =
                 state.problem.map { RowDescription(text: $0, role: .critical) } ?? state.targetWords
                 ?? RowDescription(row)
-            // A narrow box keeps two lines for the sentence, so that the boxes stand still when the sentence changes.
+            // A narrow box keeps two lines for the sentence, so that the boxes do not move when the sentence changes.
             let sentence = max(whole.columns < 120 ? 2 : 1, words.lines(width: whole.columns - 4, limit: 2).count)
-            summary = whole.top(whole.rows >= 14 ? 4 + sentence : whole.rows >= 9 ? 5 : 3)
+            let summaryRows =
+                switch whole.rows {
+                case 14...: 4 + sentence
+                case 9...: 5
+                default: 3
+                }
+            summary = whole.top(summaryRows)
             let rest = whole.below(summary.rows)
             let minChartRows = whole.rows >= 18 ? max(5, rest.rows / 3) : 0
             grid = minChartRows == 0 ? nil : PaneGrid(state, in: rest.below(minChartRows).size)

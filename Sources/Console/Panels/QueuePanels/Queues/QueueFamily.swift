@@ -16,7 +16,8 @@ struct QueueFamily: Sendable {
         name.split { ".-_:".contains($0) }.dropFirst().contains(where: retryWords.contains)
     }
 
-    /// Folds each queue whose name is that of another, followed by a word such as `.retry` or `.dlq`, into that other's row.
+    /// Folds each queue whose name is that of another, followed by a word such as `.retry` or `.dlq`, into that other's
+    /// row.
     static func fold(_ rows: [Row<QueueRow>], _ context: QueueContext) -> [Row<QueueRow>] {
         let listed = Set(rows.map(\.item.id))
         var families: [QueueID: QueueFamily] = [:]
@@ -77,8 +78,10 @@ extension Action {
 }
 
 extension QueueRow {
-    /// Whether its messages wait for a retry. The diagnosis tells that only of a queue that has some, so the name counts too.
+    /// Whether the queue holds messages for a retry. The diagnosis recognises such a queue only while it has messages,
+    /// so the name is checked too.
     package var isRetryQueue: Bool {
-        purpose == .delay || (queue.consumers == 0 && QueueFamily.hasRetryWord(id.name))
+        if purpose == .delay { return true }
+        return queue.consumers == 0 && QueueFamily.hasRetryWord(id.name)
     }
 }

@@ -13,11 +13,12 @@ struct QueueMembers {
         nodes = [leader].compactMap { $0 } + others
     }
 
-    /// One line a member, under heads.
+    /// A table with one line for each member.
     var lines: [ObjectDetail.Line] {
         if nodes.isEmpty { return [.row("the broker does not report the queue's node", .dim, nil)] }
         if queue.mirrors?.isEmpty == false { return mirrorLines }
-        if queue.members == nil || (nodes.count == 1 && queue.type != .quorum) {
+        let hasSingleCopy = nodes.count == 1 && queue.type != .quorum
+        if queue.members == nil || hasSingleCopy {
             return [
                 .row(
                     "stored only on \(nodes[0]): unavailable while that node is down", .text, link(nodes[0])
@@ -51,10 +52,8 @@ struct QueueMembers {
                     replica.term, replica.lastLogIndex, replica.lastWritten, replica.commitIndex, replica.lastApplied,
                     replica.snapshotIndex,
                 ].map { $0.map(Self.whole) ?? Figures.notProvided }
-                return (
-                    [replica.node, isOnline ? role : "down"] + figures,
-                    !isOnline ? .critical : isBehind ? .warning : .text
-                )
+                guard isOnline else { return ([replica.node, "down"] + figures, .critical) }
+                return ([replica.node, role] + figures, isBehind ? .warning : .text)
             })
     }
 
@@ -68,7 +67,7 @@ struct QueueMembers {
             }) + [.empty, .row(RowDescription.mirrorsAdvice, .warning, nil)]
     }
 
-    /// Heads and rows. A row begins with a node, which it opens; figures follow its role.
+    /// Lays out a table. Each row has a node, to which it links, then the node's role, and then any figures.
     private func table(_ heads: [String], _ rows: [(cells: [String], role: ThemeRole)]) -> [ObjectDetail.Line] {
         let texts = TextTable.lines([heads] + rows.map(\.cells), figures: 2..<heads.count, widest: 20)
         return [.row(texts[0], .dim, nil)] + zip(texts.dropFirst(), rows).map { .row($0, $1.role, link($1.cells[0])) }

@@ -43,8 +43,8 @@ struct QueueMessages {
         return "\(limit.grouped) retries, then the message is \(end)"
     }
 
-    /// "all (min: 1000ms, max: 30000ms)" in words; any other text as it is. The delay is the minimum times the message's
-    /// delivery count, up to the maximum.
+    /// "all (min: 1000ms, max: 30000ms)" in words; any other text as it is. The delay is the minimum times the
+    /// message's delivery count, up to the maximum.
     private static func words(retry: String) -> String {
         if retry == "disabled" { return "off" }
         guard let match = retry.wholeMatch(of: /(\w+) \(min: (\d+)ms, max: (\d+)ms\)/),
@@ -58,8 +58,9 @@ struct QueueMessages {
     }
 
     private static func retryTimes(_ queue: QueueInfo) -> String {
-        // Later dates than the year 9999 have no ISO form.
-        guard let next = queue.nextDelayedAt, (0..<253_402_300_800_000).contains(next) else { return "" }
+        // Dates after the year 9999 have no ISO form.
+        let year10000InMilliseconds = 253_402_300_800_000
+        guard let next = queue.nextDelayedAt, (0..<year10000InMilliseconds).contains(next) else { return "" }
         let date = Date(timeIntervalSince1970: Double(next / 1_000))
         return "next retry \(date.formatted(.iso8601.dateTimeSeparator(.space)).dropLast()) UTC"
     }
@@ -81,16 +82,19 @@ extension QueueInfo {
             .map { ($0.0, Figures.count($0.1)) }
     }
 
-    /// Whether its dead letters do not get away. While all is well, a few are always on their way: RabbitMQ forwards 32
-    /// at a time (`dead_letter_worker_consumer_prefetch`), and the length of the queue keeps changing.
+    /// How many dead letters RabbitMQ forwards at a time (`dead_letter_worker_consumer_prefetch`).
+    private static let deadLetterPrefetch = 32
+
+    /// Whether dead letters are stuck in the queue. A healthy queue may have a few in transit, but its length then
+    /// keeps changing.
     var hasDeadLetterBacklog: Bool {
         guard let count = self.messagesDeadLettered, count > 0 else { return false }
-        return count > 32 || self.messagesDetails?.rate ?? 0 == 0
+        return count > Self.deadLetterPrefetch || self.messagesDetails?.rate ?? 0 == 0
     }
 
     var deadLetterExchange: String? { QueueRules(self).deadLetterExchange }
 
-    /// The same for a person.
+    /// Where the dead letters go, as text for the user.
     var deadLetterTarget: String {
         guard let exchange = deadLetterExchange else { return "its dead-letter exchange" }
         return exchange.isEmpty

@@ -19,7 +19,8 @@ extension Mutation {
             }, evidence: .queue(id, exists: true), creates: .queue(id))
     }
 
-    /// Declares a deleted queue, unless it has been declared again. Deleting a queue is the only way to change its arguments.
+    /// Declares a deleted queue, unless it has been declared again. Deleting a queue is the only way to change its
+    /// arguments.
     fileprivate static func restoreQueue(_ id: QueueID, _ settings: QueueSettings) -> Mutation {
         var restore = declareQueue(id, settings)
         restore.perform = { [declare = restore.perform] context throws(EndpointError) in
@@ -48,7 +49,7 @@ extension Mutation {
             }, evidence: .emptyQueue(id))
     }
 
-    /// Deletes a queue with its messages; with a condition only if it is empty or unused.
+    /// Deletes a queue with its messages. `ifEmpty` and `ifUnused` restrict the deletion to an empty or unused queue.
     package static func deleteQueue(_ id: QueueID, ifEmpty: Bool, ifUnused: Bool, copy: QueueCopy? = nil) -> Mutation {
         Mutation(
             words: Words(verb: "delete", inProgress: "Deleting", noun: "queue", title: id.name),

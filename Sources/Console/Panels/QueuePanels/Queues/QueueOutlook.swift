@@ -2,7 +2,8 @@
 package struct QueueOutlook: Sendable {
     /// The change of the ready messages per second over the last minute; nil until enough samples are there.
     let net: Double?
-    /// Seconds until the queue is empty, or with a positive ``net`` reaches its length limit. Nil without a steady trend.
+    /// Seconds until the queue is empty, or with a positive ``net`` reaches its length limit. Nil without a steady
+    /// trend.
     private(set) var seconds: Double?
     /// Whether the backlog has changed in one direction all the time.
     private(set) var isSteady = false
@@ -19,18 +20,23 @@ package struct QueueOutlook: Sendable {
         seconds = trend.secondsLeft
     }
 
+    private var isGrowing: Bool { (net ?? 0) > 0 }
+
     /// The change in a minute: "+131", "-2", "0".
     package var netText: String { net?.asGrowth ?? Figures.notProvided }
 
     /// "full in 2m", "empty in 16m", "full", or nothing.
     package var text: String {
-        isFull
-            ? "full" : seconds.map { "\(net ?? 0 > 0 ? "full" : "empty") in \(Figures.wholeAge(.seconds($0)))" } ?? ""
+        if isFull { return "full" }
+        guard let seconds else { return "" }
+        return "\(isGrowing ? "full" : "empty") in \(Figures.wholeAge(.seconds(seconds)))"
     }
 
     /// Sorts the queues that are full first, then those that fill soonest, then those that take longest to drain.
     var urgency: Double? {
-        isFull ? 3 * Headroom.horizon : seconds.map { net ?? 0 > 0 ? 2 * Headroom.horizon - $0 : $0 }
+        if isFull { return 3 * Headroom.horizon }
+        guard let seconds else { return nil }
+        return isGrowing ? 2 * Headroom.horizon - seconds : seconds
     }
 }
 
@@ -39,7 +45,7 @@ extension QueueRow {
 
     package var outlookRole: ThemeRole { isProblem ? severity.role : .dim }
 
-    /// The ready messages over the last minute, as a number of values.
+    /// Returns a function that samples the ready messages of the last minute into a given number of values.
     package func trend(endingAt end: Duration) -> (Int) -> [Double?] {
         { [points] in TimeSeries.buckets(points, time: \.time, value: \.ready, end: end, count: $0) }
     }

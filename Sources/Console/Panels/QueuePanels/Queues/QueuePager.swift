@@ -1,18 +1,15 @@
 /// Lets the broker sort and filter the queues, because there may be too many to load. The broker sends one page.
 /// If there are many queues, the monitor makes that page from the counts of all (``CountedQueues``).
 struct QueuePager: ListArranger {
-    /// The sort keys are these fields, in this order.
+    /// The first sort keys are these fields, in this order. The cases of ``QueueHistorySort`` follow.
     private static let fields = Array(QueueSortField.allCases)
-
-    /// The further keys, by their columns. The broker cannot sort by these, so only the loaded queues are sorted.
-    private static let ofHistory = [("TREND", "trend"), ("NET/min", "net rate"), ("OUTLOOK", "outlook")]
 
     let sendsFilter = true
 
     func sortKeys(_ columns: [Column<ObjectRow>]) -> [SortKey] {
         Self.fields.map { SortKey(title: $0.words, column: QueueRows.sortFields.firstIndex(of: $0)) }
-            + Self.ofHistory.map { title, words in
-                SortKey(title: words, column: columns.firstIndex { $0.title == title })
+            + QueueHistorySort.allCases.map {
+                SortKey(title: $0.title, column: QueueRows.historySorts.firstIndex(of: $0))
             }
     }
 
@@ -63,7 +60,7 @@ struct QueuePager: ListArranger {
     }
 
     func isFiltered(_ monitor: MonitorState) -> Bool {
-        // A census may lack a queue that was declared in the last seconds.
+        // The counts of all queues may lack a queue that was declared in the last few seconds.
         !monitor.listedQueues.nameFilter.isEmpty || monitor.counted != nil
     }
 
@@ -88,7 +85,8 @@ struct QueuePager: ListArranger {
         guard let page = state.monitor.queues.value else { return [] }
         let list = state.list
         let filter = Filter<QueueInfo>(unchecked: state.list.filter)
-        let isLocal = filter.hasLocalPart || (!list.filter.isEmpty && state.pageRequest.nameFilter.isEmpty)
+        let isFilterUnsent = !list.filter.isEmpty && state.pageRequest.nameFilter.isEmpty
+        let isLocal = filter.hasLocalPart || isFilterUnsent
         var parts: [(String, ThemeRole)] = []
         if scope.isWhole {
             // A filter that is applied here leaves fewer queues than the broker has returned.
@@ -123,12 +121,12 @@ struct QueuePager: ListArranger {
 
 /// The filter of the queues, of which the broker applies a part.
 extension Filter<QueueInfo> {
-    /// - Throws: If the text is no filter of queues.
+    /// - Throws: If the text is not a valid filter of queues.
     init(_ text: String) throws(FilterError) {
         try self.init(text, columns: QueueRows.plainColumns, searchesColumns: false)
     }
 
-    /// The filter of a text that may have an error: then everything passes.
+    /// Parses a text that may be invalid. An invalid filter lets every queue pass.
     package init(unchecked text: String) { self = (try? Filter(text)) ?? Filter() }
 
     /// The filter as text: `with "orders"`, `without "test"`, `filter ready>1k`.
@@ -142,6 +140,20 @@ extension Filter<QueueInfo> {
         request.page = 1
         request.usesRegex = part.isRegex
         request.nameFilter = part.text
+    }
+}
+
+/// A sort key that needs the history of a queue. The broker cannot sort by it, so only the loaded queues are sorted.
+enum QueueHistorySort: CaseIterable {
+    case trend, netRate, outlook
+
+    /// Its name in the sort menu.
+    fileprivate var title: String {
+        switch self {
+        case .trend: "trend"
+        case .netRate: "net rate"
+        case .outlook: "outlook"
+        }
     }
 }
 

@@ -81,7 +81,8 @@ package enum QueuePane: String, CaseIterable, Sendable {
     private static func table(_ consumers: [ConsumerInfo], width room: Int) -> [ObjectDetail.Line] {
         let rows = [["CLIENT", "PREFETCH", "ACK", "USER", "TAG"]] + consumers.map(cells)
         let links = [nil] + consumers.map { $0.channelDetails?.name.map { ObjectDetail.Link(opens: .channel($0)) } }
-        // A narrow screen cuts the tags. Lines of equal length are cut at the same place in a box that is narrower still.
+        // A narrow screen cuts the tags. Lines of equal length are cut at the same place in a box that is narrower
+        // still.
         let lines = TextTable.lines(rows, figures: 1..<2).map { TextWidth.cutEnd($0, room) }
         let width = lines.widest { $0 }
         return lines.map { TextWidth.padRight($0, width) }.enumerated().map {

@@ -1,12 +1,16 @@
 import WarrenTopology
 
-/// Who feeds a queue, and where its failures go.
+/// Where the messages of a queue come from, and where its dead letters go.
 struct QueuePath: Sendable {
-    /// A path needs every queue and binding of the vhost. On a larger broker that is not read for a look at one queue.
+    /// A path needs every queue and binding of the vhost. With more queues than this, that costs too much to read.
     static let maxQueues = 2_000
     static let interval = Duration.seconds(60)
     fileprivate static let maxDepth = 4
     fileprivate static let maxBranches = 12
+    /// Beyond the first level, fewer branches are shown.
+    private static let maxNestedBranches = 3
+
+    private static func branchLimit(atDepth depth: Int) -> Int { depth == 0 ? maxBranches : maxNestedBranches }
 
     private(set) var lines: [ObjectDetail.Line] = []
     private let topology: VhostTopology
@@ -33,9 +37,8 @@ struct QueuePath: Sendable {
                 .row("  No publishers are reported. RabbitMQ reports them only with rates_mode = detailed.", .dim, nil))
         }
         add("→ consumer", consumers.compactMap(\.channelDetails), depth: 0)
-        for forwarder in forwarders.all.filter({ $0.consumes(QueueID(vhost: topology.vhost, name: name)) }).prefix(
-            Self.maxBranches)
-        {
+        let consuming = forwarders.all.filter { $0.consumes(QueueID(vhost: topology.vhost, name: name)) }
+        for forwarder in consuming.prefix(Self.maxBranches) {
             add("→", forwarder, "to", forwarder.destination, depth: 0)
         }
         addFailures(of: name, depth: 0, above: [name])
@@ -92,7 +95,7 @@ struct QueuePath: Sendable {
             add("←", forwarder, "from", forwarder.source, depth: depth)
         }
         let bindings = topology.bindings(to: name, isQueue: isQueue)
-        for binding in bindings.prefix(depth == 0 ? Self.maxBranches : 3) where !above.contains(binding.source) {
+        for binding in bindings.prefix(Self.branchLimit(atDepth: depth)) where !above.contains(binding.source) {
             add(
                 "← exchange \(binding.source)  \(binding.condition)", depth: depth, opens: binding.source,
                 isQueue: false)
@@ -104,7 +107,7 @@ struct QueuePath: Sendable {
                 addSources(of: binding.source, isQueue: false, depth: depth + 1, above: above + [binding.source])
             }
         }
-        let more = bindings.count - (depth == 0 ? Self.maxBranches : 3)
+        let more = bindings.count - Self.branchLimit(atDepth: depth)
         if more > 0 {
             lines.append(.row(String(repeating: "  ", count: depth) + "← " + more.counting("more binding"), .dim, nil))
         }
@@ -125,7 +128,7 @@ struct QueuePath: Sendable {
                 "→ dead letters\(through) " + (isKnown ? "reach no queue and are dropped" : "take an unknown route"),
                 depth: depth, isKnown ? .warning : .dim, opens: exchange, isQueue: false)
         }
-        for target in targets.prefix(depth == 0 ? Self.maxBranches : 3) {
+        for target in targets.prefix(Self.branchLimit(atDepth: depth)) {
             let verb = routes.contains { $0.certainQueues.contains(target.exact) } ? "go" : "may go"
             add(
                 "→ dead letters \(verb) to \(target)\(through)\(depth > 0 ? delay(in: name) : "")", depth: depth,

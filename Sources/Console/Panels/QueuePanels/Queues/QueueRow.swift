@@ -38,7 +38,7 @@ package final class QueueRow: Sendable {
         uncounted = context.log.uncounted[id]
     }
 
-    /// That of its worst problem.
+    /// The severity of its worst problem.
     package var severity: Problem.Severity { problems.map(\.severity).max() ?? .info }
 
     /// Whether the queue needs attention.
@@ -112,7 +112,7 @@ package final class QueueContext {
 package enum UnackedLimit: Hashable, Sendable {
     /// At least one consumer that acknowledges has no limit (prefetch 0).
     case unlimited
-    /// Together this many.
+    /// The consumers may hold this many deliveries in total.
     case messages(Int)
 
     /// The limit of these consumers; `nil` if they are unknown or there are none.
@@ -133,7 +133,7 @@ package enum UnackedLimit: Hashable, Sendable {
 }
 
 extension QueueInfo {
-    /// Whether it is a stream: its messages stay, read or not.
+    /// Whether it is a stream, which keeps its messages after they are read.
     var isStream: Bool { self.type == .stream }
 
     /// Its type, which for a classic queue with mirrors is `mirrored`.

@@ -4,6 +4,8 @@ private struct QueueColumn {
     let plain: Column<QueueInfo>
     /// The field by which the broker sorts the column.
     let sortField: QueueSortField?
+    /// The key by which the console sorts the column, if it needs the queue's history.
+    let historySort: QueueHistorySort?
     /// The same column, with what the diagnosis adds to its cells.
     let shown: Column<QueueRow>
 
@@ -13,13 +15,15 @@ private struct QueueColumn {
     ) {
         self.plain = plain
         self.sortField = sortField
+        historySort = nil
         shown = adding(plain.reading { $0.queue })
     }
 
     /// A column that needs the queue's history, so that neither the broker nor the monitor can sort or filter by it.
-    init(ofRow shown: Column<QueueRow>) {
+    init(ofRow shown: Column<QueueRow>, by historySort: QueueHistorySort? = nil) {
         plain = .searched { _ in nil }
         sortField = nil
+        self.historySort = historySort
         self.shown = shown
     }
 }
@@ -57,19 +61,18 @@ enum QueueRows {
         .init(ofRow: .folded("DEAD", "messages in its folded dead-letter queues", \.family?.deadLetters)),
         .init(
             ofRow: .number("TREND", 10, 6, "ready messages over the last minute, each queue on its own scale") { row in
-                // A trend is sorted by its size beside the backlog.
+                // A trend is sorted by its size relative to the backlog.
                 row.outlook.net.map { $0 / Double(max(1, row.queue.messagesReady ?? 0)) }
             }.aligned(right: false).wider((160, 16)).written { _ in "" }.styled {
                 $0.isProblem ? $0.severity.role : .depth
-            }.trends { $0.trend(endingAt: $0.seenAt)($1) }),
+            }.trends { $0.trend(endingAt: $0.seenAt)($1) }, by: .trend),
         .init(
-            ofRow: .number(
-                "NET/min", 7, 2, "change in ready messages over the last minute"
-            ) { $0.outlook.net.map { ($0 * Backlog.period).rounded() } }.written(\.outlook.netText).dimmedIfZero.field(
-                "net")),
+            ofRow: .number("NET/min", 7, 2, "change in ready messages over the last minute") {
+                $0.outlook.net.map { ($0 * Backlog.period).rounded() }
+            }.written(\.outlook.netText).dimmedIfZero.field("net"), by: .netRate),
         .init(
             ofRow: .number("OUTLOOK", 12, 5, "when it will be full or empty if the trend continues", \.outlook.urgency)
-                .aligned(right: false).written(\.outlook.text).styled(\.outlookRole)),
+                .aligned(right: false).written(\.outlook.text).styled(\.outlookRole), by: .outlook),
         .init(
             .count(
                 "UNACK", unackedWidth, 0,
@@ -146,6 +149,8 @@ enum QueueRows {
 
     /// The field by which the broker sorts each column that is shown.
     static let sortFields = all.filter(\.shown.isShown).map(\.sortField)
+    /// The key by which the console sorts each column that is shown.
+    static let historySorts = all.filter(\.shown.isShown).map(\.historySort)
 
     static func rows(_ queues: [QueueInfo], _ state: any PanelContext) -> [Row<QueueRow>] {
         let selected = state.monitor.queue.value?.id
@@ -157,7 +162,7 @@ enum QueueRows {
             // Only the detail of the selected queue has consumers.
             if let consumers, queue.id == selected { queue.consumerDetails = consumers }
             let row = QueueRow(queue, context)
-            // The row gets no words: the listing makes them for the selected queue only.
+            // The row has no description, because the listing makes one for the selected queue only.
             return Row(
                 .queue(queue.id), row, showsVhost: showsVhost, role: row.isProblem ? row.severity.role : .dim,
                 isUrgent: row.severity == .critical || row.isStalled || row.overflows)

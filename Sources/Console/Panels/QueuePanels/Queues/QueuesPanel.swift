@@ -66,7 +66,7 @@ package struct QueuesPanel: ListPanel, BackgroundPanel {
         QueueDetailView.draw(ref, state, &canvas)
     }
 
-    /// Requests the selected queue by itself once the selection rests: only that answer has its consumers.
+    /// Requests the selected queue by itself once the selection stops moving. Only that response lists its consumers.
     package mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect] {
         let wanted = state.queueToRead
         let isResting = wanted == nil || state.isSelectionResting

@@ -156,13 +156,16 @@ extension PanelContext {
         ]
     }
 
-    /// The members that can be removed: a majority of the others is up. Otherwise the queue would stop, and would
-    /// accept no new member either. Members that are down come first, the leader last.
+    /// The members that can be removed because a majority of the others is up. Otherwise the queue would stop, and
+    /// would accept no new member either. Members that are down come first, the leader last.
     fileprivate func removableMembers(of queue: QueueInfo) -> [String] {
         let members = queue.members ?? []
         let nodesDown = monitor.cluster.nodes.filter { !$0.isServing }.map(\.name)
         let up = members.filter { queue.online?.contains($0) != false && !nodesDown.contains($0) }
-        func rank(_ member: String) -> Int { !up.contains(member) ? 0 : member == queue.leader ? 2 : 1 }
+        func rank(_ member: String) -> Int {
+            guard up.contains(member) else { return 0 }
+            return member == queue.leader ? 2 : 1
+        }
         return members.filter { member in up.count { $0 != member } * 2 > members.count - 1 }
             .sorted { (rank($0), $0) < (rank($1), $1) }
     }

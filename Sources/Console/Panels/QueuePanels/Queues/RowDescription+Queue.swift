@@ -1,7 +1,8 @@
 extension RowDescription {
     static let mirrorsAdvice = "RabbitMQ 4 has no mirrored queues. :convert makes it a quorum queue."
 
-    /// The explanation of a queue: its problems, or else what it is for, or else its figures. `replicas` are its members.
+    /// The explanation of a queue: its problems, or else what it is for, or else its figures. `replicas` are its
+    /// members.
     init(_ row: QueueRow, replicas: [ReplicaStatus] = []) {
         guard !row.isPurgePending else {
             self.init(text: "\(row.id.name): purged; the broker has not reported the new count yet.", role: .text)
@@ -16,9 +17,17 @@ extension RowDescription {
             row.purpose == .work && first == nil ? Self.trend(row) : nil,
             row.queue.mirrors?.isEmpty == false ? Self.mirrorsAdvice : nil,
         ]
-        self.init(
-            text: "\(row.id.name): \(first ?? Self.figures(row))", more: more.compactMap { $0 }.first,
-            role: row.isProblem ? row.severity.role : lag != nil ? .warning : first != nil ? .text : .dim)
+        let role: ThemeRole =
+            if row.isProblem {
+                row.severity.role
+            } else if lag != nil {
+                .warning
+            } else if first != nil {
+                .text
+            } else {
+                .dim
+            }
+        self.init(text: "\(row.id.name): \(first ?? Self.figures(row))", more: more.compactMap { $0 }.first, role: role)
     }
 
     /// Why messages wait although nothing is wrong; nil if there is no such reason.
@@ -43,8 +52,8 @@ extension RowDescription {
     }
 
     private static func uncounted(_ row: QueueRow) -> String? {
-        let parts = [("in", row.uncounted?.incoming), ("out", row.uncounted?.outgoing)].filter { $0.1 == .unknown }.map(
-            \.0)
+        let rates = [(name: "in", rate: row.uncounted?.incoming), (name: "out", rate: row.uncounted?.outgoing)]
+        let parts = rates.filter { $0.rate == .unknown }.map(\.name)
         let which =
             row.purpose == .work || row.queue.isStream
             ? "dead letters, or AMQP 1.0, MQTT and stream traffic" : "dead letters"
@@ -53,10 +62,13 @@ extension RowDescription {
             : "The \(parts.joined(separator: " and ")) rate\(parts.count == 1 ? " does" : "s do") not include \(which)."
     }
 
-    /// Nil without a steady change of at least a message in two seconds.
+    /// A backlog that changes by fewer messages per second is not described as growing or draining.
+    private static let minTrendRate = 0.5
+
+    /// Describes a backlog that grows or drains steadily; nil for any other.
     private static func trend(_ row: QueueRow) -> String? {
         let outlook = row.outlook
-        guard outlook.isSteady, let net = outlook.net, abs(net) >= 0.5 else { return nil }
+        guard outlook.isSteady, let net = outlook.net, abs(net) >= minTrendRate else { return nil }
         return "\(net > 0 ? "Growing" : "Draining") (\(net.asGrowth)/min)"
             + (outlook.text.isEmpty ? "." : "; \(outlook.text).")
     }

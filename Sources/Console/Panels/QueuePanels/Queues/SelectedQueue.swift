@@ -48,7 +48,7 @@ extension PanelContext {
 }
 
 extension QueueInfo {
-    /// Takes the members from their own state: RabbitMQ (4.3.6) still reports a leader that was removed.
+    /// Updates the members from their own reports, because RabbitMQ (4.3.6) still reports a leader that was removed.
     fileprivate mutating func follow(_ replicas: [ReplicaStatus]) {
         guard !replicas.isEmpty else { return }
         self.members = replicas.map(\.node)
@@ -58,7 +58,7 @@ extension QueueInfo {
 }
 
 extension PanelContext {
-    /// The queues with problems, from all pages; nil unless "only problems" lists those of many queues.
+    /// The queues with problems, from all pages; nil unless "only problems" is on and the list is made from counts.
     var troubledQueues: Page<QueueInfo>? {
         guard queues.problemsOnly, let counted = monitor.counted, let page = monitor.queues.value else { return nil }
         let loaded = Dictionary((counted.offPage + page.items).map { ($0.id, $0) }) { $1 }

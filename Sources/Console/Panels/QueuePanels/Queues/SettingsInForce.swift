@@ -1,7 +1,7 @@
 import WarrenPattern
 
-/// The settings of a queue, one a line, each with its origin: an argument, a policy or an operator policy. A setting that
-/// has no effect says why, and so does a policy that matches the queue and does not apply.
+/// The settings of a queue, one on each line, each with its origin: an argument, a policy or an operator policy. A
+/// setting that has no effect says why, and so does a policy that matches the queue and does not apply.
 struct SettingsInForce {
     private(set) var lines: [ObjectDetail.Line] = []
 
@@ -10,7 +10,7 @@ struct SettingsInForce {
         let value: JSONValue
         let origin: String
         var ref: ObjectRef?
-        /// Why it has no effect; nil if it holds.
+        /// Why it has no effect; nil if it is in effect.
         var flaw: String?
     }
 
@@ -87,12 +87,12 @@ struct SettingsInForce {
         }
     }
 
-    /// Why the value of a setting has no effect on a queue; nil if it holds.
+    /// Why the value of a setting has no effect on a queue; nil if it is in effect.
     private static func flaw(
         of setting: String, _ value: JSONValue, from source: QueueRules.Source, _ queue: QueueInfo
     ) -> String? {
         let rules = QueueRules(queue)
-        // A queue without a type is one of LavinMQ, which has other rules.
+        // A queue without a type belongs to LavinMQ, which has other rules.
         if let type = queue.type, PolicyTable.rabbitMQ4.type(type, lacks: setting) {
             return "a \(type) queue ignores it"
         }

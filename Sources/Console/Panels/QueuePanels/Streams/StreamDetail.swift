@@ -26,7 +26,8 @@ extension ObjectDetail {
         guard let members = stream.queue.members else { return add("members", String?.none) }
         for (place, node) in members.enumerated() {
             let isDown = stream.downMembers.contains(node)
-            let note = isDown ? " (down)" : node == stream.queue.leader ?? stream.queue.node ? " (leader)" : ""
+            let isLeader = node == (stream.queue.leader ?? stream.queue.node)
+            let note = if isDown { " (down)" } else if isLeader { " (leader)" } else { "" }
             add(place == 0 ? "members" : "", node + note, isDown ? .warning : .text)
         }
     }
@@ -55,9 +56,9 @@ extension ObjectDetail {
         }
         let rows =
             (readers ?? []).sorted { ($1.lag ?? 0, $0.title) < ($0.lag ?? 0, $1.title) }.map { reader in
-                let note = reader.active == false ? ", waits for its turn" : reader.credits == 0 ? ", no credit" : ""
-                return row(
-                    reader.title, reader.offset, reader.lag, Self.title(reader.connection) + note, reader.connection)
+                row(
+                    reader.title, reader.offset, reader.lag, Self.title(reader.connection) + reader.waitingNote,
+                    reader.connection)
             }
             + (others ?? []).map {
                 row(
@@ -65,7 +66,8 @@ extension ObjectDetail {
                     $0.channelDetails)
             }
         let heads = Self.columns("NAME", ["OFFSET", "LAG"], "CLIENT")
-        lines += [.row(rows.isEmpty ? others == nil ? "Loading …" : "none" : heads, .dim, nil)] + rows
+        let placeholder = others == nil ? "Loading …" : "none"
+        lines += [.row(rows.isEmpty ? placeholder : heads, .dim, nil)] + rows
     }
 
     private mutating func add(_ publishers: [StreamPublisher]) {
@@ -92,8 +94,16 @@ extension ObjectDetail {
     }
 }
 
+extension StreamReader {
+    /// Why the reader gets no messages, to append to its client; empty if it can get some.
+    fileprivate var waitingNote: String {
+        if active == false { return ", waits for its turn" }
+        return credits == 0 ? ", no credit" : ""
+    }
+}
+
 extension StreamInfo {
-    /// The last offset that readers can get, with its source; nil if nothing tells it.
+    /// The last offset that readers can get, with its source; nil if it cannot be estimated.
     fileprivate func lastOffset(first: Int?) -> String? {
         func sum(_ one: Int?, _ other: Int?) -> Int? {
             guard let one, let other, case (let sum, false) = one.addingReportingOverflow(other) else { return nil }

@@ -50,7 +50,7 @@ enum StreamRows {
 }
 
 extension StreamInfo {
-    /// The lag of the slowest reader whose offset the broker tells.
+    /// The lag of the slowest reader whose offset the broker reports.
     var lag: Int? { readers?.compactMap(\.lag).max() }
 
     var downMembers: [String] { (queue.members ?? []).filter { queue.online?.contains($0) == false } }

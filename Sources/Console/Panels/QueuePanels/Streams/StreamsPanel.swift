@@ -80,13 +80,13 @@ extension MonitorState {
     fileprivate func stream(_ id: QueueID) -> StreamInfo? { self[.streams].value?.first { $0.queue.id == id } }
 }
 
-/// The first offset of the open stream. No broker tells it over HTTP, so the console reads the first message.
+/// The first offset of the open stream. No broker reports it over HTTP, so the console reads the first message.
 struct FirstOffset: Sendable {
-    /// It changes only when retention deletes a segment, and each look opens a connection.
+    /// The offset is read rarely, because it changes only when a segment is deleted and each read opens a connection.
     static let interval: Duration = .seconds(30)
 
     let stream: QueueID
-    /// When to look again; nil while a look is under way.
+    /// When to read it again; nil while a read is in progress.
     var dueAt: Duration?
     /// The answer and its time; nil before the first one.
     private(set) var answer: (offset: Result<Int?, EndpointError>, at: Duration)?

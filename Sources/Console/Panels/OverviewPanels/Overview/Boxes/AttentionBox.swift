@@ -1,8 +1,9 @@
 import WarrenReports
 
-/// One line for each cause: what, since when, and the key that helps. Its effects stand under it, if there is room.
+/// One line for each cause: what, since when, and the key that helps. Its effects are listed under it, if there is
+/// room.
 struct AttentionBox: BoxView {
-    /// The last line, which counts what is no alarm.
+    /// The line after the problems, which sums up notes, muted problems and what was not checked.
     static let rest = ObjectRef(.diagnosis, ObjectID(vhost: "", name: ""))
     /// The line below it, which counts the audit's critical findings.
     static let audit = ObjectRef(.audit, ObjectID(vhost: "", name: ""))
@@ -13,7 +14,7 @@ struct AttentionBox: BoxView {
 
     private let state: any PanelContext
     private let lines: [Verdict.Line]
-    /// Why the figures are old, above the problems.
+    /// The lines above the problems that explain why the figures are old.
     private let trouble: [String]
     private let height: Int
 
@@ -22,17 +23,19 @@ struct AttentionBox: BoxView {
         self.state = state
         lines = state.problems.causes
         trouble = state.problem.map { TextWidth.wrap($0, width - 2, limit: 3) } ?? []
-        // A name is never cut for the words beside it, so a long one leaves them a line of their own.
+        // A name is never cut to make room for the summary. Beside a long name, the summary moves to a second line.
         let name = lines.prefix(4).widest(\.problem.title)
         let hasSpareRows = 2 * lines.count < state.panelSize.rows / 4
-        height = width - name < Self.wordsWidth || hasSpareRows && name > width / 4 ? 2 : 1
+        let lacksRoom = width - name < Self.wordsWidth
+        let prefersTwoLines = hasSpareRows && name > width / 4
+        height = lacksRoom || prefersTwoLines ? 2 : 1
     }
 
     static func targets(_ state: any PanelContext) -> [ObjectRef] {
         state.problems.causeRefs + lastLines(state)
     }
 
-    /// The quiet lines below the problems.
+    /// The dimmed lines below the problems.
     private static func lastLines(_ state: any PanelContext) -> [ObjectRef] {
         (hasRest(state) ? [rest] : []) + (auditWords(state) == nil ? [] : [audit])
     }
@@ -144,7 +147,7 @@ struct AttentionBox: BoxView {
         return remedy.map { (state.keyName(of: $0.action), $0 == .sendBack ? "send back" : $0.action.label) }
     }
 
-    /// Green only if everything was checked.
+    /// The text for a broker without problems. It is green only if everything was checked.
     private var verdict: [Phrase] {
         guard lines.isEmpty else { return [] }
         let verdict = state.verdict

@@ -1,7 +1,7 @@
 /// A column of a small table in a box. Unlike the tables of panels, it is neither sorted nor scrolled sideways.
 struct BoxColumn<Item> {
     private static var gap: Int { 2 }
-    /// The cells of one figure with its gap, and of the figures that matter more than the vhost.
+    /// The width of one figure with its gap, and of all the figures that take priority over the vhost.
     private static var oneFigure: Int { 7 }
     private static var mainFigures: Int { 39 }
     private static var vhostWidths: ClosedRange<Int> { 5...20 }
@@ -9,7 +9,7 @@ struct BoxColumn<Item> {
 
     private let head: String
     private var width: Int
-    /// A narrow box keeps the columns with the lowest numbers.
+    /// The column's priority. A narrow box keeps the columns with the lowest numbers.
     private let need: Int
     private var alignsRight = false
     private var text: ((Item) -> Phrase)?
@@ -39,8 +39,8 @@ struct BoxColumn<Item> {
         return column
     }
 
-    /// Draws the heads, and below them a row for each item: its vhost if there are `vhosts`, its name, and the columns that fit
-    /// beside that. A column of texts that has none is left out.
+    /// Draws the heads, and below them a row for each item: its vhost if there are `vhosts`, its name, and the columns
+    /// that fit beside that. A text column whose cells are all empty is left out.
     ///
     /// - Parameter others: The names in the same list that are not shown.
     static func drawTable(
@@ -57,7 +57,7 @@ struct BoxColumn<Item> {
         let vhosts = wholeVhost <= vhostRoom || needsVhost ? vhosts : []
         let vhostWidth = min(wholeVhost, max(vhostRoom, vhostWidths.lowerBound))
         let start = vhosts.isEmpty ? 0 : vhostWidth + 1
-        // The name gets the room first, except that of one figure. The long name of a client gives way sooner.
+        // The name may take all the room except that of one figure. Without `keepsNames` it gets only about half.
         let nameRoom = keepsNames ? width - start - oneFigure : max(12, width / 2)
         let columns = fitting(all, to: items, in: width - start - min(longest, nameRoom))
         let rest = columns.reduce(width - start) { $0 - $1.width - gap }

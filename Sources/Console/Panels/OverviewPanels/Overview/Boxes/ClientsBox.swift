@@ -26,7 +26,14 @@ struct ClientsBox: BoxView {
         let shown = slots.compactMap { slot in channels.first { $0.name == slot.ref.id.name } }
         let columns: [BoxColumn<ChannelInfo>] = [
             .text("CONFIRMS", need: 3) { channel in
-                let mode = channel.confirm == true ? "yes" : channel.transactional == true ? "tx" : "no"
+                let mode =
+                    if channel.confirm == true {
+                        "yes"
+                    } else if channel.transactional == true {
+                        "tx"
+                    } else {
+                        "no"
+                    }
                 return (channel.publishRate > 0 ? mode : "", .dim)
             },
             .number("UNACKED", need: 2) { (Figures.count($0.messagesUnacknowledged), .text) },

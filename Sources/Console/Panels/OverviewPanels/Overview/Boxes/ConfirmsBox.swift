@@ -21,7 +21,8 @@ struct ConfirmsBox: BoxView {
         let monitor = state.monitor
         let size = canvas.size
         if let alarm = monitor.blockingAlarm {
-            let lines = TextWidth.wrap("A \(alarm) alarm blocks all publishers", size.columns, limit: size.rows)
+            let lines = TextWidth.wrap(
+                "A \(alarm.rawValue) alarm blocks all publishers", size.columns, limit: size.rows)
             for (row, line) in lines.enumerated() { canvas.put(line, .warning, column: 0, row: row) }
             return drawCharts(rows: lines.count..<max(lines.count, size.rows), &canvas)
         }
@@ -43,7 +44,8 @@ struct ConfirmsBox: BoxView {
         let stats = state.monitor.overview.value?.messageStats
         let rate = stats?.confirm?.rate ?? summary?.rate ?? state.monitor.rate(\.confirm)
         let countsFrames = state.monitor.capabilities?.product == .lavinMQ
-        let name = countsFrames ? "ack frames" : canvas.size.columns < 30 ? "rate" : "confirmed"
+        let confirmsName = canvas.size.columns < 30 ? "rate" : "confirmed"
+        let name = countsFrames ? "ack frames" : confirmsName
         let channels: [Phrase] = summary.map { [($0.confirming.counting("channel"), .dim)] } ?? []
         let plot = Plot([state.traffic(name, rate, .confirm, \.confirm)], .perSecond, remarks: channels)
         let area = Rect(column: 0, row: rows.lowerBound, columns: canvas.size.columns, rows: rows.count)
@@ -54,7 +56,7 @@ struct ConfirmsBox: BoxView {
         }
     }
 
-    /// Waiting publishes, then late channels and refused publishes. A count that tells of trouble is never left out.
+    /// Waiting publishes, then late channels and refused publishes. If they do not all fit, the warnings come first.
     private func counts(width: Int) -> [Phrase] {
         guard let summary else { return [(state.monitor.channels.absence ?? "Loading …", .dim)] }
         guard let count = summary.waiting else {

@@ -1,11 +1,11 @@
 /// The exchanges as a tree with live rates: exchange, binding, queue.
 struct ExchangesBox: BoxView {
-    /// More branches of one exchange are summed up in one line, also on a large screen.
+    /// Any further branches of an exchange are summed up in one line, even on a large screen.
     private static let maxBranches = 8
     /// The cells of a rate with the blank before it, and of the arrow before a queue.
     private static let rateWidth = 7
     private static let arrowWidth = 4
-    /// A routing key that is cut to fewer cells says nothing.
+    /// A routing key that is cut to fewer cells is no longer recognisable.
     private static let minKeyWidth = 12
 
     private let state: any PanelContext
@@ -33,10 +33,11 @@ struct ExchangesBox: BoxView {
         var spare = size.rows - heights.reduce(0, +)
         for place in heights.indices
         where spare > 0 && rows(of: routes[place], withBranches: limit + 1) > heights[place] {
-            heights[place] = heights[place] + 1
-            spare = spare - 1
+            heights[place] += 1
+            spare -= 1
         }
-        let (targets, last) = (targets, targets.firstIndex { $0 == selected } ?? 0)
+        let targets = targets
+        let last = targets.firstIndex { $0 == selected } ?? 0
         var top = 0
         while top < last, heights[top...last].reduce(0, +) > size.rows { top += 1 }
         var slots = [Slot]()

@@ -71,7 +71,8 @@ struct MessagesBox: BoxView {
 }
 
 extension MonitorState {
-    /// A total of the broker. If all queues are loaded it is their sum, because the overview was counted at another moment.
+    /// A total of the broker. If all queues are loaded it is their sum, because the overview was counted at another
+    /// moment.
     package func total(_ total: (QueueTotals) -> Measured?, _ figure: (QueueInfo) -> Int?) -> Measured? {
         guard let overview = overview.value else { return nil }
         let reported = total(overview.queueTotals)

@@ -4,6 +4,10 @@ import WarrenReports
 struct NodesBox: BoxView {
     /// The columns that a node needs beside others.
     private static let minWidth = 22
+    /// From this width on, a node's line has labels and whole sentences.
+    private static let wideWidth = 60
+    /// A longer meter would show no more than one of this width.
+    private static let maxMeterWidth = 30
 
     private let state: any PanelContext
     private let nodes: [NodeInfo]
@@ -50,37 +54,44 @@ struct NodesBox: BoxView {
         let context = NodeContext(state.monitor)
         let shown = slots.compactMap { slot in nodes.first { $0.name == slot.ref.id.name } }
         let width = slots.first?.area.columns ?? 0
-        let names = shown.map { state.nodeNames.fit($0.name, width < 60 ? 0 : width / 4) }
+        let names = shown.map { state.nodeNames.fit($0.name, width < Self.wideWidth ? 0 : width / 4) }
         let name = min(names.widest { $0 }, max(8, width / 3))
-        let facts = shown.map { self.facts($0, context, isWide: width >= 60) }
+        let facts = shown.map { self.facts($0, context, isWide: width >= Self.wideWidth) }
         let widths = (facts.first ?? []).indices.map { place in facts.widest { $0[place] } }
         for (place, node) in shown.enumerated() {
             let area = slots[place].area
             let condition = context.state(of: node)
             let role = NodeRows.alarms(node).isEmpty ? condition?.role ?? .dim : .critical
-            let sign = role == .critical ? "✖" : role == .warning ? "▲" : role == .dim ? "○" : "●"
+            let sign =
+                switch role {
+                case .critical: "✖"
+                case .warning: "▲"
+                case .dim: "○"
+                default: "●"
+                }
             canvas.put(sign, role == .text ? .good : role, column: area.column, row: area.row)
             canvas.put(names[place], role, column: area.column + 2, row: area.row, cell: name, alignsRight: false)
-            var pen = area.column + name + (width < 60 ? 3 : 4)
+            var pen = area.column + name + (width < Self.wideWidth ? 3 : 4)
             guard role == .text, node.hasFigures else {
-                let alarm = NodeRows.alarms(node).first.map { $0 == "partition" ? $0 : $0 + " alarm" }
+                let alarm = NodeRows.Alarm.all(of: node).first?.title
                 let word = role == .text ? "no statistics" : alarm ?? condition?.rawValue ?? "unknown"
-                let words = width < 60 ? word : NodeWords.text(node, context)
+                let words = width < Self.wideWidth ? word : NodeWords.text(node, context)
                 canvas.put([(words, role == .text ? .dim : role)], column: pen, row: area.row, end: area.endColumn)
                 continue
             }
             // The facts take what they need, but leave a part for the meter.
-            var meter = area.endColumn - pen - (width < 60 ? 0 : 7)
+            var meter = area.endColumn - pen - (width < Self.wideWidth ? 0 : 7)
             var count = 0
             while count < widths.count, meter - widths[count] - 2 >= (count == 0 ? 0 : width / 5) {
-                meter = meter - widths[count] - (count == 0 ? 1 : 3)
-                count = count + 1
+                meter -= widths[count] + (count == 0 ? 1 : 3)
+                count += 1
             }
-            // A long meter says no more than a short one.
-            meter = min(meter, 30)
-            if width >= 60 { pen += canvas.put("memory ", .dim, column: pen, row: area.row) }
+            meter = min(meter, Self.maxMeterWidth)
+            if width >= Self.wideWidth { pen += canvas.put("memory ", .dim, column: pen, row: area.row) }
             if let share = NodeRows.share(node), meter > 0 {
-                canvas.putMeter(share, share > 0.8 ? .warning : .meter, column: pen, row: area.row, width: meter)
+                canvas.putMeter(
+                    share, share > NodeRows.highMemoryShare ? .warning : .meter, column: pen, row: area.row,
+                    width: meter)
             }
             pen += max(0, meter) + 1
             for column in 0..<count {

@@ -67,8 +67,9 @@ struct QueuesBox: BoxView {
         BoxColumn.drawTable(
             shown, columns, vhosts: vhosts, among: state[OverviewPanel.self].dashboard.queueNames, &canvas
         ) { row in
+            if row.isProblem { return (row.id.name, row.severity.role) }
             let isIdle = (row.queue.messages ?? 0) == 0 && (row.inRate ?? 0) == 0
-            return (row.id.name, row.isProblem ? row.severity.role : isIdle ? .dim : .text)
+            return (row.id.name, isIdle ? .dim : .text)
         }
     }
 }

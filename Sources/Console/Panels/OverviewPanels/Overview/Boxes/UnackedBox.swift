@@ -4,6 +4,8 @@ import WarrenReports
 struct UnackedBox: BoxView {
     /// The fewest cells of a meter.
     private static let minMeter = 3
+    /// The time since the last ack is shown once it is at least this long.
+    private static let minSilence = Duration.seconds(3)
 
     private let state: any PanelContext
     private let queues: [QueueRow]
@@ -18,7 +20,7 @@ struct UnackedBox: BoxView {
     var isStale: Bool { state.monitor.queues.isStale }
     private var ofBroker: Int? { state.monitor.total(\.messagesUnacknowledged) { $0.messagesUnacknowledged }?.value }
 
-    /// The sum of the rows. Without all rows, only the broker's total is known, which does not fit a single vhost.
+    /// The sum of the rows. Without all rows, only the broker's total is known, which is not shown for a single vhost.
     private var total: String {
         let sum = state.monitor.sumOfRows { $0.messagesUnacknowledged }
         return Figures.count(state.pageRequest.vhost == nil ? ofBroker : sum)
@@ -57,7 +59,8 @@ struct UnackedBox: BoxView {
         let names = TextWidth.cutDistinct(
             shown.map(\.id.name), name, among: state[OverviewPanel.self].dashboard.queueNames)
         for (place, row) in shown.enumerated() {
-            let (line, role): (Int, ThemeRole) = (slots[place].area.row, row.isStalled ? .warning : .text)
+            let line = slots[place].area.row
+            let role: ThemeRole = row.isStalled ? .warning : .text
             canvas.put(names[place], role, column: 0, row: line, cell: name, alignsRight: false)
             if let prefetch = row.prefetch, room - name >= Self.minMeter {
                 let share = Double(row.queue.messagesUnacknowledged ?? 0) / Double(prefetch)
@@ -74,7 +77,7 @@ struct UnackedBox: BoxView {
     /// The time since the last ack; empty while acks arrive, and without rates.
     private func silence(_ row: QueueRow, isWide: Bool) -> String {
         guard row.queue.rate(\.ack) != nil, let (now, last) = both(row.points.last?.time, row.points.lastAckTime),
-            now - last >= .seconds(3)
+            now - last >= Self.minSilence
         else { return "" }
         // The diagnosis also knows the time before the console was started.
         let stall = row.problems.first { [.stuckConsumer, .consumerTimeout].contains($0.kind) }
