@@ -1,12 +1,15 @@
-/// Seconds on the clock of the caller, which counts from any fixed moment.
+/// Seconds on the caller's clock, which may start at any fixed moment.
 package typealias Seconds = Double
+
+/// A time or a duration in the log of a cluster.
+package typealias Milliseconds = Double
 
 extension Seconds {
     init(milliseconds: Int) { self = Double(milliseconds) / 1_000 }
 }
 
-/// Turns what was read from a broker into a log of problems. It has no clock and no sockets: the same readings at the same
-/// times give the same log.
+/// Turns what was read from a broker into a log of problems. It has no clock and no sockets: the same readings at the
+/// same times give the same log.
 ///
 /// ```swift
 /// var diagnosis = Diagnosis()
@@ -15,20 +18,20 @@ extension Seconds {
 /// for problem in diagnosis.log.open { print(problem.subject.name, problem.cause.summary) }
 /// ```
 ///
-/// The caller reads every ``Source`` again and again, and the objects in ``requests``.
+/// The caller polls every ``Source``, and also fetches the objects listed in ``requests``.
 package struct Diagnosis: Sendable {
     /// The default of ``init(patience:wallClock:)``.
     package static let defaultPatience: Seconds = 60
-    /// A certificate is a problem from so many days before it expires. Automatic renewals usually come a month before.
+    /// A certificate is reported this many days before it expires. Automatic renewal usually happens a month before.
     package static let certificateNoticeDays = 14
 
     /// The result of the last ``evaluate(at:)``.
     package private(set) var log = ProblemLog()
     /// What the rules need to know about single objects, the most urgent first.
-    package private(set) var requests: [Request] = []
+    package private(set) var requests: [DetailRequest] = []
     /// The lists that should be read again soon, even if they are costly, because a rule cannot decide without that.
     package private(set) var listsInDoubt: Set<Source> = []
-    /// Tests switch this off, to show that the symptoms alone tell trouble from health.
+    /// Tests turn this off to show that the symptoms alone are enough to detect a problem.
     var findsCauses = true
     private var observations = Observations()
     private var symptoms = SymptomMemory()
@@ -52,31 +55,31 @@ package struct Diagnosis: Sendable {
         let facts = Facts(
             observations, open: log.open, symptoms: symptoms, findsCauses: findsCauses, patience: patience, now: now,
             wallClock: wallClock)
-        let findings = Problem.Kind.allCases.filter(facts.canApply).flatMap { $0.rule.find(in: facts) }
-        symptoms.update(with: findings, facts)
-        log.update(with: Self.withoutExplainedSymptoms(findings, facts), facts)
-        requests = Request.all(facts)
+        let detections = Problem.Kind.allCases.filter(facts.canApply).flatMap { $0.rule.find(in: facts) }
+        symptoms.update(with: detections, facts)
+        log.update(with: Self.withoutExplainedSymptoms(detections, facts), facts)
+        requests = DetailRequest.all(facts)
         listsInDoubt = Set(facts.doubts.flatMap(\.lists))
     }
 
-    /// A general symptom gives way to the problem of its queue that explains it, also while that problem is clearing.
-    private static func withoutExplainedSymptoms(_ findings: [Finding], _ facts: Facts) -> [Finding] {
+    /// Drops each general symptom that another problem of the same queue explains, even if that problem is clearing.
+    private static func withoutExplainedSymptoms(_ detections: [Detection], _ facts: Facts) -> [Detection] {
         var explained: Set<Problem.Key> = []
         func note(_ kind: Problem.Kind, of objects: [BrokerObject]) {
             for symptom in kind.rule.explains where symptom.isGeneral {
                 explained.formUnion(objects.map { Problem.Key(kind: symptom, subject: $0) })
             }
         }
-        for finding in findings where finding.severity > .info { note(finding.key.kind, of: finding.objects) }
+        for detection in detections where detection.severity > .info { note(detection.key.kind, of: detection.objects) }
         for problem in facts.recentAlarms { note(problem.kind, of: problem.objects) }
-        return findings.filter { finding in
-            guard finding.key.kind.isGeneral else { return true }
-            return finding.severity > .info && !explained.contains(finding.key)
+        return detections.filter { detection in
+            guard detection.key.kind.isGeneral else { return true }
+            return detection.severity > .info && !explained.contains(detection.key)
         }
     }
 }
 
-/// One call of a ``Diagnosis``. A list of them is a recording, from which the same log can be made again.
+/// One call to a ``Diagnosis``. Replaying a list of steps reproduces the same log.
 package enum DiagnosisStep: Sendable, Codable {
     case begin(wallClock: Seconds)
     case record(Reading, at: Seconds)

@@ -60,7 +60,9 @@ package struct Detail: Hashable, Sendable {
     /// Creates a detail without data.
     package init(target: DetailTarget) { self.target = target }
 
-    /// Requests the details of an object. Throws the endpoint's error.
+    /// Requests the details of an object.
+    ///
+    /// - Throws: The endpoint's error if a request fails.
     static func ask(
         _ endpoint: any Inspecting, for target: DetailTarget
     ) async throws(EndpointError) -> Detail {

@@ -1,5 +1,5 @@
 extension Duration {
-    /// Milliseconds from a file or a broker, which may be any number.
+    /// Converts milliseconds from a file or a broker, clamping values that are negative, huge or not a number.
     package init(recorded milliseconds: Double) {
         self = .milliseconds(milliseconds.isNaN ? 0 : min(max(milliseconds, 0), 1e13))
     }

@@ -3,14 +3,14 @@ package import WarrenPattern
 
 /// What the screen shows, where that decides what the monitor requests.
 package struct Focus: Hashable, Sendable {
-    /// The queues on the screen. Of a broker with many queues only these are read in full at each refresh.
+    /// The queues on the screen. On a broker with many queues, only these are read in full at each refresh.
     package var rows: [QueueID]
     /// The filter for all queues of such a broker; nil for none.
     package var filter: QueueFilter?
     /// The object whose charts are open. The samples that the broker keeps of the object are requested once.
     package var chart: ChartSubject?
 
-    /// A focus, by default on nothing.
+    /// Creates a focus, which is empty by default.
     package init(rows: [QueueID] = [], filter: QueueFilter? = nil, chart: ChartSubject? = nil) {
         self.rows = rows
         self.filter = filter

@@ -21,7 +21,7 @@ package enum MonitorCommand: Hashable, Sendable {
     case purged(QueueID)
     /// Stop or resume refreshing.
     case pause(Bool)
-    /// Stop or resume all requests, also the attempts to reach a lost endpoint: the console shows another broker.
+    /// Stop or resume all requests, including attempts to reconnect. Used while the console shows another broker.
     case rest(Bool)
     /// Refresh this often, within the range of ``PollingLimits``.
     case setInterval(Duration)

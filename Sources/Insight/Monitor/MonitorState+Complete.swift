@@ -4,13 +4,14 @@ import WarrenManagementModel
 extension MonitorState {
     /// Whether the timeline covers every watched queue, or was refused.
     private var hasWholeTimeline: Bool {
-        timeline.error != nil
-            || (timeline.value != nil && watched.allSatisfy { id in clusterLog.queues.contains { $0.id == id } })
+        if timeline.error != nil { return true }
+        return timeline.value != nil && watched.allSatisfy { id in clusterLog.queues.contains { $0.id == id } }
     }
 
     /// Whether the leaders of all watched queues are known, or were refused.
     private var hasLeadership: Bool {
-        watched.isEmpty || leadership.error != nil || (leadership.value != nil && leadershipRequestedFor == watched)
+        if watched.isEmpty || leadership.error != nil { return true }
+        return leadership.value != nil && leadershipRequestedFor == watched
     }
 
     /// Whether everything a panel shows has been answered, or refused.

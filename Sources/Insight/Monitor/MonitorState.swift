@@ -145,7 +145,6 @@ package struct ListScope: Hashable, Sendable {
         self.filtered = filtered
         self.total = total
     }
-
 }
 
 extension Page {

@@ -42,7 +42,9 @@ package struct QueueLinks: Hashable, Sendable {
 }
 
 extension Inspecting {
-    /// The sessions of an AMQP 1.0 connection. Throws if the endpoint shows none.
+    /// The sessions of an AMQP 1.0 connection.
+    ///
+    /// - Throws: If the endpoint does not report sessions, or the request fails.
     func sessions(of connection: String) async throws(EndpointError) -> [SessionInfo] {
         guard let endpoint = self as? any SessionInspecting else {
             throw .refused("the sessions", reason: "\(address) does not report them")

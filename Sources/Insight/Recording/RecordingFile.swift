@@ -15,7 +15,7 @@ package struct RecordingError: Error, CustomStringConvertible {
 /// Writes a recording: JSON lines in a gzip file of mode 0600. Each line is flushed, so that a file that is cut off can be
 /// read up to there. Used by one thread at a time.
 package final class RecordingWriter: @unchecked Sendable {
-    /// The size at which a recording ends unless the user sets another, bytes.
+    /// The size in bytes at which a recording ends, unless the user sets another.
     package static let defaultLimit = 100_000_000
 
     package let path: String
@@ -59,7 +59,7 @@ package final class RecordingWriter: @unchecked Sendable {
         if !events.isEmpty { try write(RecordingLine(time: 0, events: events)) }
     }
 
-    /// Ends the file. Every line is on its way to the disk already; this adds only gzip's checksum.
+    /// Closes the file. Every line has already been flushed, so this adds only gzip's checksum.
     package func close() { if let file = file.take() { gzclose(file) } }
 
     private func write(_ line: some Encodable) throws(RecordingError) {
@@ -81,8 +81,8 @@ package final class RecordingWriter: @unchecked Sendable {
 
 /// A recording that was read from a file.
 package struct Recording: Sendable {
-    /// No recording within its limit is as long: the file is not one.
-    private static let maxLineLength = 64 << 20
+    /// No valid recording has a line of this many bytes.
+    private static let maxLineBytes = 64 << 20
 
     package let broker: String
     package let past: StateHistory
@@ -120,7 +120,7 @@ package struct Recording: Sendable {
         events = decoder.events
     }
 
-    /// Passes on each whole line. Returns whether the file is cut off.
+    /// Calls `take` with each complete line, and returns whether the file is truncated.
     static func readLines(_ path: String, _ take: (Data) throws(RecordingError) -> Void) throws(RecordingError) -> Bool
     {
         guard let file = gzopen(path, "rb") else {
@@ -137,7 +137,7 @@ package struct Recording: Sendable {
                 rest = rest[(end + 1)...]
             }
             line += rest
-            guard line.count < maxLineLength else {
+            guard line.count < maxLineBytes else {
                 throw RecordingError(description: "\(path) is not a Warren recording")
             }
         }

@@ -4,9 +4,9 @@ import WarrenDrillModel
 import WarrenManagementModel
 import WarrenMonitor
 
-/// One line of a recording: what has changed since the line before. Times are milliseconds of the monitor.
+/// One line of a recording: what has changed since the previous line. Times are milliseconds on the monitor's clock.
 ///
-/// Only what is named here gets into a file, so no message and no login can.
+/// Only the fields named here are written, so a file can contain neither messages nor credentials.
 struct RecordingLine: Codable {
     /// The first line of a file.
     struct Head: Codable {
@@ -83,8 +83,11 @@ struct RecordingLine: Codable {
 
 /// Turns moments into lines.
 struct RecordingEncoder {
+    /// While their number stays the same, problems are written at most once per second for each this many of them.
+    private static let problemsPerSecondOfPause = 10
+
     private var last: Moment?
-    private var rows: [QueueID: (number: Int, record: QueueRecord)] = [:]
+    private var rows: [QueueID: (number: Int, record: CompactQueue)] = [:]
     private var order: [Int] = []
     private var lastNumber = 0
     /// The state whose problems were written last.
@@ -98,42 +101,52 @@ struct RecordingEncoder {
         }
         var line = RecordingLine(time: state.time.wholeMilliseconds)
         line.source = changed(RecordingLine.Source.init)
-        (line.overview, line.nodes) = (changed { .init($0.overview) }, changed { .init($0.nodes) })
-        (line.exchanges, line.channels) = (changed { .init($0.exchanges) }, changed { .init($0.channels) })
+        line.overview = changed { .init($0.overview) }
+        line.nodes = changed { .init($0.nodes) }
+        line.exchanges = changed { .init($0.exchanges) }
+        line.channels = changed { .init($0.channels) }
         line.connections = changed { .init($0.connections.map(Self.withoutProperties)) }
-        (line.wiring, line.faults) = (changed { .init($0.wiring) }, changed { .init($0.faults) })
+        line.wiring = changed { .init($0.wiring) }
+        line.faults = changed { .init($0.faults) }
         line.leadership = changed { .init($0.leadership) }
         line.network = changed { state in
             var network = state.cluster
             network.nodes = []
             return network
         }
-        (line.cluster, line.sides) = (changed(\.cluster.nodes), changed(\.cluster.sides))
+        line.cluster = changed(\.cluster.nodes)
+        line.sides = changed(\.cluster.sides)
         line.signals = state.signals.filter {
             old?.signals.contains($0) != true && $0.to >= old?.time.wholeMilliseconds ?? 0
         }
         line.probe = changed(\.probe) ?? nil
         line.depthsAt = state.depthsReadAt?.wholeMilliseconds
-        (line.timeline, line.precision) = (moment.timeline, changed(\.clusterLog.precision))
+        line.timeline = moment.timeline
+        line.precision = changed(\.clusterLog.precision)
         line.aftermath = changed(\.aftermath)
         addQueues(of: moment, to: &line)
-        // The more problems there are, the less often their figures are written.
-        let count = state.problems.open.count
-        let revision = state.problems.revision
-        if diagnosed.map({
-            $0.revision != revision && ($0.count != count || state.time - $0.time >= .seconds(count / 10))
-        }) ?? true {
+        if shouldWriteProblems(of: state) {
             line.problems = state.problems
-            diagnosed = (state.time, count, revision)
+            diagnosed = (state.time, state.problems.open.count, state.problems.revision)
         }
         last = moment
         return line
     }
 
+    // The more problems there are, the less often their figures are written.
+    private func shouldWriteProblems(of state: MonitorState) -> Bool {
+        guard let diagnosed else { return true }
+        guard diagnosed.revision != state.problems.revision else { return false }
+        let count = state.problems.open.count
+        let pause = Duration.seconds(count / Self.problemsPerSecondOfPause)
+        return diagnosed.count != count || state.time - diagnosed.time >= pause
+    }
+
     private mutating func addQueues(of moment: Moment, to line: inout RecordingLine) {
         let known = rows
         let knownOrder = order
-        var (shapes, figures): ([Int: QueueInfo], [Int: [Double?]]) = ([:], [:])
+        var shapes: [Int: QueueInfo] = [:]
+        var figures: [Int: [Double?]] = [:]
         rows = [:]
         order = moment.queues.map { record in
             let old = known[record.shape.queue.id]
@@ -165,10 +178,13 @@ struct RecordingEncoder {
 
 /// Turns lines into moments.
 struct RecordingDecoder {
+    /// A damaged file may have any precision, so it is clamped to this range.
+    private static let precisionRange: ClosedRange<Milliseconds> = 1...1e6
+
     private(set) var moments: [Moment] = []
     private(set) var events: [LoggedEvent] = []
     private var state = MonitorState(endpoints: [])
-    private var rows: [Int: QueueRecord] = [:]
+    private var rows: [Int: CompactQueue] = [:]
     private var order: [Int] = []
     private var hasProblems = false
 
@@ -202,7 +218,8 @@ struct RecordingDecoder {
         state.clusterLog.cluster.cutLinks.removeAll { $0.between.count != 2 }
         state.clusterLog.cluster.unconfirmedLinks.removeAll { $0.count != 2 }
         state.depthsReadAt = line.depthsAt.map(Duration.init(recorded:))
-        state.clusterLog.precision = min(max(line.precision ?? state.clusterLog.precision, 1), 1e6)
+        let precision = line.precision ?? state.clusterLog.precision
+        state.clusterLog.precision = min(max(precision, Self.precisionRange.lowerBound), Self.precisionRange.upperBound)
         state.watched = timeline.queues.map { QueueID(vhost: $0.vhost, name: $0.name) }
         state.timeline.sampledAt = state.time
         state.detail.error = .notRecorded
@@ -212,11 +229,11 @@ struct RecordingDecoder {
         }
         let known = rows
         rows = [:]
-        let queues = order.compactMap { number -> QueueRecord? in
+        let queues = order.compactMap { number -> CompactQueue? in
             guard rows[number] == nil,
-                let shape = line.shapes?[number].map(QueueRecord.Shape.init) ?? known[number]?.shape
+                let shape = line.shapes?[number].map(CompactQueue.Shape.init) ?? known[number]?.shape
             else { return nil }
-            rows[number] = QueueRecord(shape: shape, figures: line.figures?[number] ?? known[number]?.figures ?? [])
+            rows[number] = CompactQueue(shape: shape, figures: line.figures?[number] ?? known[number]?.figures ?? [])
             return rows[number]
         }
         moments.append(Moment(state: state, queues: queues, timeline: timeline))
@@ -224,12 +241,20 @@ struct RecordingDecoder {
 }
 
 extension RecordingLine.Source {
+    /// A damaged file may have any time, so it is capped at this many seconds since 1970.
+    private static let maxWallClock = 1e11
+
     fileprivate init(_ state: MonitorState) {
         let broker = state.capabilities
         address = state.endpoint
         product = broker?.product.name ?? ""
         version = broker?.version ?? ""
-        status = state.status == .live ? "live" : state.status == .stale ? "stale" : "unreachable"
+        status =
+            switch state.status {
+            case .live: "live"
+            case .stale: "stale"
+            case .connecting, .unreachable, .refused: "unreachable"
+            }
         listsAllNodes = broker?.listsAllNodes == true
         injectsFaults = state.injectsFaults
         recordsTimeline = state.recordsTimeline
@@ -244,8 +269,10 @@ extension RecordingLine.Source {
             listsAllNodes: listsAllNodes, injectsFaults: injectsFaults, recordsTimeline: recordsTimeline)
         state.status =
             ["live": .live, "stale": .stale][status] ?? .unreachable(.unreachable(address, reason: "as recorded"))
-        (state.endpoint, state.wallClock) = (address, min(max(wallClock, 0), 1e11))
-        (state.listedQueues.vhost, state.wantedQueues.vhost) = (vhost, vhost)
+        state.endpoint = address
+        state.wallClock = min(max(wallClock, 0), Self.maxWallClock)
+        state.listedQueues.vhost = vhost
+        state.wantedQueues.vhost = vhost
     }
 }
 

@@ -3,32 +3,56 @@ import WarrenDrillModel
 package import WarrenManagementModel
 package import WarrenMonitor
 
-/// A state of the monitor without what the moments before it can tell: history and timeline.
+/// A state of the monitor without its history and timeline, which can be rebuilt from the earlier moments.
 package struct Moment: Sendable {
+    /// Rough sizes in bytes of the parts of a moment.
+    private enum Bytes {
+        static let base = 4_000
+        static let row = 600
+        static let problem = 1_000
+        static let event = 250
+        static let confirmBucket = 8
+        static let queue = 48
+        static let figure = 16
+        static let shape = 2_000
+    }
+
     /// Its page of queues has no items.
     @Indirect package var state: MonitorState
-    var queues: [QueueRecord]
+    var queues: [CompactQueue]
     /// What the timeline has gained since the moment before.
     package var timeline: ClusterTimeline
 
     /// Its memory in bytes, roughly, without the shapes of queues that it shares with the moment before.
     package func size(after earlier: Moment?) -> Int {
         let shared = Set((earlier?.queues ?? []).map { ObjectIdentifier($0.shape) })
-        let records = queues.reduce(0) { sum, queue in
-            sum + 48 + queue.figures.count * 16 + (shared.contains(ObjectIdentifier(queue.shape)) ? 0 : 2_000)
+        let queueBytes = queues.reduce(0) { sum, queue in
+            let shapeBytes = shared.contains(ObjectIdentifier(queue.shape)) ? 0 : Bytes.shape
+            return sum + Bytes.queue + queue.figures.count * Bytes.figure + shapeBytes
         }
-        let confirms = timeline.queues.reduce(0) { $0 + $1.confirms.count * 8 }
-        return 4_000 + state.rowCount * 600 + state.problems.open.count * 1_000 + timeline.events.count * 250 + confirms
-            + records
+        let confirmBytes = timeline.queues.reduce(0) { $0 + $1.confirms.count * Bytes.confirmBucket }
+        let stateBytes = Bytes.base + state.rowCount * Bytes.row + state.problems.open.count * Bytes.problem
+        return stateBytes + timeline.events.count * Bytes.event + confirmBytes + queueBytes
     }
 }
 
 /// Earlier states of the monitor, to look back at, to save and to replay.
 package struct StateHistory: Sendable {
-    /// Above this many bytes, moments are dropped: the older, the more of them, and those around an event last.
+    /// Above this many bytes, moments are dropped. Older ones are thinned out more, and those around an event are kept
+    /// longest.
     package static let maxSize = 8 << 20
     /// The charts of a moment show this much of the time before it.
     private static let chartTime = Duration.seconds(70)
+    /// The time between two moments while lists are stalled or a probe runs.
+    private static let busyInterval = Duration.seconds(1)
+    /// This many moments are kept whatever their size.
+    private static let minMoments = 4
+    /// A moment counts as near an event for this long after it.
+    private static let eventReach = Duration.seconds(10)
+    /// Dropping a moment near an event costs this many times as much as dropping another.
+    private static let eventWeight = 100.0
+    /// A moment keeps at most this many events, including those that it takes over from dropped moments.
+    private static let maxEventsPerMoment = 400
 
     /// Oldest first.
     package private(set) var moments: [Moment] = []
@@ -45,8 +69,8 @@ package struct StateHistory: Sendable {
 
     package init(_ moments: [Moment] = []) { self.moments = moments }
 
-    /// Takes a new state. It begins a moment with each refresh and each change of the cluster, and each second while
-    /// the lists are old or a probe runs.
+    /// Records a new state. Each refresh and each change of the cluster starts a new moment, and so does each second
+    /// while lists are stalled or a probe runs.
     package mutating func record(_ state: MonitorState) {
         if shownTime != nil { present = state }
         guard state.overview.sampledAt != nil || !state.cluster.nodes.isEmpty else { return }
@@ -57,7 +81,8 @@ package struct StateHistory: Sendable {
         let isBusy = state.cluster.hasHangingLists || state.probe?.hasEnded == false
         if isChange || last?.overview.sampledAt != state.overview.sampledAt { close() }
         open = state
-        if isChange || isBusy && state.time - (moments.last?.state.time ?? .zero) >= .seconds(1) { close() }
+        let isDue = isBusy && state.time - (moments.last?.state.time ?? .zero) >= Self.busyInterval
+        if isChange || isDue { close() }
     }
 
     /// Ends the newest moment.
@@ -66,21 +91,22 @@ package struct StateHistory: Sendable {
         let timeline = state.clusterLog.excerpt(since: recording)
         let items = state.queues.value?.items ?? []
         let earlier = moments.last?.queues ?? []
-        let queues = items == lastQueues ? earlier : QueueRecord.all(of: items, after: earlier)
+        let queues = items == lastQueues ? earlier : CompactQueue.all(of: items, after: earlier)
         lastQueues = items
         recording = state.clusterLog
         state.history = History()
         state.clusterLog = ClusterLog()
         state.timeline.value = nil
-        (state.clusterLog.precision, state.clusterLog.cluster) = (recording.precision, recording.cluster)
+        state.clusterLog.precision = recording.precision
+        state.clusterLog.cluster = recording.cluster
         state.queues.value?.items = []
-        // The page stays, so the counts of all other queues need not.
+        // The page is kept, so the counts of all other queues are not needed.
         state.counted?.counts.entries = []
         // Only a file that is being written needs them, and it is at most two moments behind.
         if moments.count > 2 { moments[moments.count - 3].state.signals = [] }
         moments.append(Moment(state: state, queues: queues, timeline: timeline))
         size += size(at: moments.count - 1)
-        while size > Self.maxSize, moments.count > 4 { dropOne() }
+        while size > Self.maxSize, moments.count > Self.minMoments { dropOne() }
     }
 
     private var size = 0
@@ -96,15 +122,15 @@ package struct StateHistory: Sendable {
             let time = moments[place].state.time
             if !moments[place].timeline.events.isEmpty { eventAt = time }
             let isNearEvent =
-                eventAt.map { time - $0 < .seconds(10) } == true || !moments[place + 1].timeline.events.isEmpty
+                eventAt.map { time - $0 < Self.eventReach } == true || !moments[place + 1].timeline.events.isEmpty
             let gap = moments[place + 1].state.time - moments[place - 1].state.time
-            let cost = gap / max(now - time, .seconds(1)) * (isNearEvent ? 100 : 1)
+            let cost = gap / max(now - time, .seconds(1)) * (isNearEvent ? Self.eventWeight : 1)
             if cost < least.cost { least = (place, cost) }
         }
         size -= size(at: least.place) + size(at: least.place + 1)
         let dropped = moments.remove(at: least.place)
-        moments[least.place].timeline.events = (dropped.timeline.events + moments[least.place].timeline.events).suffix(
-            400)
+        let events = dropped.timeline.events + moments[least.place].timeline.events
+        moments[least.place].timeline.events = events.suffix(Self.maxEventsPerMoment)
         size += size(at: least.place)
     }
 
@@ -123,14 +149,14 @@ package struct StateHistory: Sendable {
             guard index + History.overviewCapacity > place else { continue }
             var next = moment.state
             if next.time >= start, index == place || next.queues.sampledAt != state?.queues.sampledAt {
-                next.queues.value?.items = QueueRecord.queues(of: moment.queues)
+                next.queues.value?.items = CompactQueue.queues(of: moment.queues)
                 if let (page, time) = next.exchanges.news(since: state?.exchanges) {
                     history.record(exchanges: page.items, at: time)
                 }
             }
             if next.time >= start {
                 var timeline = moment.timeline
-                // Of an event that was told twice, the later text is the whole one.
+                // If an event was reported twice, the later text is the complete one.
                 timeline.events = index == place ? events : []
                 recording.merge(timeline, isPolled: !next.recordsTimeline)
             }

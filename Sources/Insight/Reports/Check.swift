@@ -57,10 +57,15 @@ package struct Check {
             let unread = unread(in: Verdict(monitor.problems, vhost: vhost), monitor)
             progress(progressLine(unread: unread, elapsed: client.now, of: time))
             guard isOver, monitor.capabilities != nil else { continue }
-            // While the broker waits for a node, or is gone, nothing more will come.
+            // While the broker waits for a node, or is gone, nothing more will arrive.
             let cluster = monitor.cluster
-            let isFinal = unread.isEmpty || cluster.isDivided || monitor.status.error != nil
-            if cluster.hasHangingLists ? !cluster.isWaitingForUnknownNode : isFinal { break }
+            let isFinal =
+                if cluster.hasHangingLists {
+                    !cluster.isWaitingForUnknownNode
+                } else {
+                    unread.isEmpty || cluster.isDivided || monitor.status.error != nil
+                }
+            if isFinal { break }
         }
         guard monitor.capabilities != nil else { throw EndpointError.timedOut(monitor.endpoint, after: client.now) }
         monitor.time = client.now
@@ -81,7 +86,7 @@ package struct Check {
         return unread.isEmpty ? clock : "\(clock); still to read: \(unread.map(\.subject).joined(separator: ", "))"
     }
 
-    /// Says that the time has run out before everything was read; nil if it has not, or if that has a known reason.
+    /// A message that the time ran out before everything was read; nil if it did not, or if there is a known reason.
     package var delay: String? {
         guard !Self.unread(in: verdict, monitor).isEmpty, monitor.status.error == nil,
             !monitor.cluster.hasHangingLists, !monitor.cluster.isDivided
@@ -104,8 +109,8 @@ package struct Check {
             ?? .unreachable(monitor.endpoint, reason: "\(gap.subject): \(gap.reason)")
     }
 
-    /// The problems that are not muted and have at least some severity; none for nil. That the broker cannot be reached
-    /// is a ``failure`` instead.
+    /// The unmuted problems of at least some severity; none if `least` is nil. An unreachable broker is a ``failure``
+    /// instead.
     package func problems(from least: Problem.Severity?) -> [Verdict.Line] {
         guard let least else { return [] }
         return (verdict.alarms + verdict.notes).filter { $0.severity >= least && $0.problem.kind != .brokerUnreachable }

@@ -2,7 +2,7 @@ import WarrenDiagnosis
 package import WarrenDrillModel
 import WarrenManagementModel
 
-/// A report as lines, for the panel and for `warren drill run
+/// A report as lines, for the panel and for `warren drill run`.
 extension DrillReport {
     /// Its verdict, and how many experiments were skipped.
     package var summary: String {
@@ -18,7 +18,7 @@ extension DrillReport {
 
     /// Its experiments and problems in lines of some width. `wrap` breaks a text at a number of columns.
     package func lines(width: Int, wrap: (String, Int) -> [String]) -> [(text: String, tone: Tone)] {
-        /// A text behind a label; further lines are indented as far.
+        /// A text after a label. Continuation lines are indented by the label's width.
         func labelled(_ label: String, _ text: String, _ tone: Tone) -> [(text: String, tone: Tone)] {
             wrap(text, max(10, width - label.count)).enumerated().map { place, line in
                 ((place == 0 ? label : String(repeating: " ", count: label.count)) + line, tone)
@@ -41,9 +41,11 @@ extension DrillReport {
 }
 
 extension DrillReport.Table {
+    /// The range of widths, in columns, of the longest bar. With less room there are no bars.
+    private static let minBar = 5
     private static let maxBar = 40
 
-    /// The heads and the rows, with bars if there is room. Columns of numbers end at the right.
+    /// The headings and the rows, with bars if there is room. Columns of numbers are right-aligned.
     fileprivate func lines(width: Int) -> [String] {
         let all = [heads] + rows
         let columns = heads.indices.map { place -> [String] in
@@ -59,7 +61,7 @@ extension DrillReport.Table {
         return all.indices.map { row in
             var line = columns.map { $0[row] }.joined(separator: "  ")
             let room = min(Self.maxBar, width - line.count - 2)
-            if room >= 5, most > 0, bars.indices.contains(row - 1), bars[row - 1] > 0 {
+            if room >= Self.minBar, most > 0, bars.indices.contains(row - 1), bars[row - 1] > 0 {
                 line +=
                     "  " + String(repeating: "▇", count: max(1, Int((bars[row - 1] / most * Double(room)).rounded())))
             }

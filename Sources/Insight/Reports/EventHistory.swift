@@ -7,7 +7,7 @@ package import WarrenRecording
 /// Turns the states of a monitor into events, and keeps the newest: what the Events panel lists and a recording holds.
 package struct EventHistory: Sendable {
     package static let maxEvents = 1_000
-    /// Of the problems that begin or end at once, only so many are listed one by one.
+    /// If many problems begin or end at once, only this many are listed individually.
     private static let maxAtOnce = 20
 
     /// In the order in which they became known.
@@ -64,7 +64,7 @@ package struct EventHistory: Sendable {
             zip(keys, log.events).filter { !told.contains($0.0) }.map { _, event in
                 LoggedEvent(
                     time: log.wallClock(at: event.at),
-                    kind: event.queue != nil ? .leader : event.node.isEmpty ? .console : .node,
+                    kind: event.loggedKind,
                     level: event.level, subject: event.subject,
                     text: event.words)
             })
@@ -84,20 +84,25 @@ package struct EventHistory: Sendable {
             add([ended, begun].compactMap { $0 })
         }
         guard log.revision != revision else { return }
-        // The log of the cluster tells of nodes and links, and more exactly.
+        // The cluster's log already reports nodes and links, and more precisely.
         let open = log.open.filter { $0.severity > .info && ![.nodeDown, .partition].contains($0.kind) }
         let known = problems
         revision = log.revision
         problems = Dictionary(open.map { ($0.key, max($0.severity, known[$0.key] ?? .info)) }) { $1 }
         var news = open.filter { known[$0.key] ?? .info < $0.severity }.map { LoggedEvent($0, at: now) }
         for key in known.keys where problems[key] == nil {
-            // A problem that another one of its object has replaced has not ended well.
+            // A problem that was replaced by another one of the same object has not been resolved.
             guard let problem = (log.ended + log.open).last(where: { $0.key == key }), !problem.isSuperseded else {
                 continue
             }
             var end = LoggedEvent(problem, at: problem.end.map { monitor.wallClock + $0 } ?? now)
-            (end.level, end.text) =
-                problem.hasLostQueue ? (.warning, "was down, and is no longer listed") : (.good, "ended: " + end.text)
+            if problem.hasLostQueue {
+                end.level = .warning
+                end.text = "was down, and is no longer listed"
+            } else {
+                end.level = .good
+                end.text = "ended: " + end.text
+            }
             news.append(end)
         }
         add(Array(news.prefix(Self.maxAtOnce)))
@@ -109,7 +114,14 @@ package struct EventHistory: Sendable {
 
 extension LoggedEvent {
     fileprivate init(_ problem: Problem, at time: Double) {
-        let kind: Kind = problem.subject == .broker ? .console : problem.kind.isOfCluster ? .alarm : .problem
+        let kind: Kind =
+            if problem.subject == .broker {
+                .console
+            } else if problem.kind.isOfCluster {
+                .alarm
+            } else {
+                .problem
+            }
         self.init(
             time: time, kind: kind, level: problem.severity == .critical ? .critical : .warning, subject: problem.title,
             text: problem.cause.summary)
@@ -117,7 +129,8 @@ extension LoggedEvent {
 }
 
 extension NodeState {
-    /// A planned absence is no failure, but the cluster can bear one failure less meanwhile.
+    /// How serious the state is. A planned absence is not a failure, but the cluster tolerates one less failure during
+    /// it.
     package var level: LoggedEvent.Level {
         switch self {
         case .running: .plain
@@ -128,6 +141,11 @@ extension NodeState {
 }
 
 extension ClusterTimeline.Event {
+    fileprivate var loggedKind: LoggedEvent.Kind {
+        if queue != nil { return .leader }
+        return node.isEmpty ? .console : .node
+    }
+
     /// Whether it is a failure, a recovery or neither.
     package var level: LoggedEvent.Level {
         switch kind {

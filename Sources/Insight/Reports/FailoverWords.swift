@@ -5,6 +5,9 @@ package import WarrenMonitor
 
 /// The times and lengths of a failover, for its panel and for the report.
 package enum FailoverWords {
+    /// The smallest time that is shown if times have only one decimal. A coarser precision has no exact milliseconds.
+    private static let tenthOfSecond: Milliseconds = 100
+
     /// A span in up to seven cells: "84 ms", "1.23 s", "7.0 s", "2 min".
     package static func span(_ milliseconds: Double) -> String {
         let value = max(0, milliseconds)
@@ -16,7 +19,7 @@ package enum FailoverWords {
         }
     }
 
-    /// A span that still grows, so that its last digit is left out.
+    /// A span that is still growing. Its last digit is left out.
     package static func lasting(_ milliseconds: Double) -> String {
         milliseconds < 1_000 || milliseconds >= 99_950
             ? span(milliseconds) + "…" : tenths(milliseconds / 1_000) + " s…"
@@ -26,7 +29,7 @@ package enum FailoverWords {
     package static func offset(_ milliseconds: Double, precision: Double) -> String {
         let sign = milliseconds < 0 ? "-" : "+"
         let value = abs(milliseconds)
-        if precision >= 100 || value >= 99_999 { return sign + tenths(min(value, 9e9) / 1_000) }
+        if precision >= tenthOfSecond || value >= 99_999 { return sign + tenths(min(value, 9e9) / 1_000) }
         let whole = Int(value.rounded())
         let rest = String(whole % 1_000)
         return "\(sign)\(whole / 1_000).\(String(repeating: "0", count: 3 - rest.count))\(rest)"
@@ -67,15 +70,16 @@ package enum FailoverWords {
     /// A length between two bounds in milliseconds: "3.0–5.1 s", "under 1.4 s", "over 12 s", or "unknown".
     package static func length(least: Double, most: Double?) -> String {
         let from = seconds(least / 1_000, .down)
-        guard let to = most.map({ seconds($0 / 1_000, .up) }) else { return least < 100 ? "unknown" : "over \(from) s" }
-        return least < 100 ? "under \(to) s" : "\(from)–\(to) s"
+        let isNearZero = least < tenthOfSecond
+        guard let to = most.map({ seconds($0 / 1_000, .up) }) else { return isNearZero ? "unknown" : "over \(from) s" }
+        return isNearZero ? "under \(to) s" : "\(from)–\(to) s"
     }
 
     /// For how long a queue was down, or has been: "6.2 s", "7.0 s…", and from polls "3.0–5.1 s". Nil if that is not known.
     package static func downTime(_ line: FailoverTimeline.QueueLine, precision: Double) -> String? {
         guard let time = line.downTime else { return nil }
         guard let most = time.most else { return lasting(time.least) }
-        if precision < 100 { return span(most) }
+        if precision < tenthOfSecond { return span(most) }
         return length(least: time.least, most: most)
     }
 

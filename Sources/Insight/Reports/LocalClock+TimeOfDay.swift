@@ -8,8 +8,8 @@ extension LocalClock {
         return zip(parts, [3_600, 60, 1]).reduce(0) { $0 + Int($1.0) * $1.1 }
     }
 
-    /// The time at which this clock shows so many seconds since midnight, within 12 hours of another time. Both are seconds
-    /// since 1970.
+    /// The time at which this clock shows `secondsOfDay` seconds since midnight, within 12 hours of `time`. The result
+    /// and `time` are seconds since 1970.
     func moment(showing secondsOfDay: Int, near time: Double) -> Double {
         let day = 86_400.0
         let onFirstDay = Double(secondsOfDay) - offset / .seconds(1)

@@ -21,12 +21,13 @@ package struct Muting {
         now = monitor.wallClock + monitor.time / .seconds(1)
     }
 
-    /// Until when a problem is muted, in seconds since 1970: infinity for good, and nil if it is not muted.
+    /// Until when a problem is muted, in seconds since 1970. Infinity if the mute never expires, and nil if it is not
+    /// muted.
     package func end(of problem: Problem) -> Double? {
         isConfigured(problem) ? .infinity : mutes.mute(of: problem, at: now).map { $0.until ?? .infinity }
     }
 
-    /// Whether it is the configuration that mutes a problem, so that no key can undo that.
+    /// Whether the configuration mutes a problem, so that it cannot be unmuted from the console.
     package func isConfigured(_ problem: Problem) -> Bool {
         Self.ofLossyQueues.contains(problem.kind) && lossyQueues.contains { $0.matches(problem.subject.name) }
     }

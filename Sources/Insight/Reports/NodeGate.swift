@@ -12,7 +12,7 @@ package struct NodeGate {
 
     /// How long to look for an answer.
     package struct Times {
-        /// There is no yes before this time, so that a node that fails again and again is noticed.
+        /// The answer cannot be yes before this time, so that a node that keeps failing is noticed.
         let observation: Duration
         /// How much longer to wait for a yes.
         let wait: Duration
@@ -34,7 +34,7 @@ package struct NodeGate {
     private let objections, accepted: [StopCheck.Objection]
 
     package var isYes: Bool { objections.isEmpty }
-    /// "yes", "no", "wait" or "unknown". Queues that would be unavailable make it a no, unless that is accepted.
+    /// "yes", "no", "wait" or "unknown". Queues that would be unavailable make it "no", unless that risk is accepted.
     private var answer: String {
         objections.first.map { $0.answer == .unavailable ? "no" : $0.answer.rawValue } ?? "yes"
     }

@@ -3,19 +3,24 @@ package import WarrenDiagnosis
 import WarrenManagementModel
 
 extension Problem {
-    /// The name of its subject. A user or a virtual host would not be recognized by that alone.
+    /// The name of its subject. A user or a virtual host is prefixed with its type, because the name alone would be
+    /// unclear.
     package var title: String {
         ([.user, .vhost].contains(subject.type) ? subject.type.rawValue + " " : "") + subject.title
     }
 
+    /// "orders: no consumer: 12 ready"
+    var clause: String { (subject == .broker ? "" : "\(title): ") + summary }
+
     /// "orders: no consumer: 12 ready."
-    package var sentence: String { (subject == .broker ? "" : "\(title): ") + summary + "." }
+    package var sentence: String { clause + "." }
 
     /// How long it has lasted at a time of the monitor: "2m", or ">2m" if it was there before the evidence begins. Nil if
     /// nothing is known.
     package func age(at time: Duration) -> String? {
         let age = time - .seconds(min(max(begin, -1e10), 1e10))
-        return age < .seconds(1) ? isBeginKnown ? "now" : nil : (isBeginKnown ? "" : ">") + Figures.wholeAge(age)
+        guard age >= .seconds(1) else { return isBeginKnown ? "now" : nil }
+        return (isBeginKnown ? "" : ">") + Figures.wholeAge(age)
     }
 }
 

@@ -63,7 +63,7 @@ package struct PrometheusReport {
     }
 
     private static func escaped(_ value: String) -> String {
-        // By scalars, because a combining mark would hide a quotation mark in its character.
+        // Escape scalar by scalar, because a combining mark would hide a quotation mark inside its character.
         value.visible.unicodeScalars.map { $0 == "\\" || $0 == "\"" ? "\\\($0)" : String($0) }.joined()
     }
 }

@@ -45,6 +45,24 @@ extension Moment {
 }
 
 private struct Report {
+    /// The summary mentions that the broker waited for a node if it waited at least this long.
+    private static let minNotableWait: Milliseconds = 1_000
+    /// The table lists a node that was starting, or whose state was unknown, if that lasted at least this long.
+    private static let minNotableStart: Milliseconds = 1_000
+    private static let minNotableUnknown: Milliseconds = 5_000
+    /// A shorter absence is only a transition between two states, and is left out of the summary.
+    private static let minLongAbsence: Milliseconds = 3_000
+    /// A start time is given as "before" if the real one may be more than this much earlier.
+    private static let maxBeginError: Milliseconds = 3_000
+    /// A period lasted "to the end" if it was last seen within this time of the end.
+    private static let endTolerance: Milliseconds = 12_000
+    /// The length of a period without an end is unknown unless it was seen for this long.
+    private static let minKnownLength: Milliseconds = 100
+    /// The report lists a time without rates and lists if it was longer than this.
+    private static let minStaleTime = Duration.seconds(10)
+    /// A sentence names at most this many items.
+    private static let maxListed = 3
+
     let recording: Recording
     let offset: Duration
     /// What the reader has asked for, in seconds since 1970, and the moments in that time.
@@ -99,8 +117,8 @@ private struct Report {
         ].compactMap { $0 }.joined(separator: "\n\n")
     }
 
-    /// The longest outage that clients have felt. Nil if there was none, or if an unseen restart was longer: then the summary
-    /// begins with the longest absence of a node.
+    /// The longest outage that affected clients. Nil if there was none, or if an unseen restart was longer, in which
+    /// case the summary begins with the longest absence of a node.
     private func longestOutage(_ nodes: [Absence], _ queues: [QueueOutage]) -> String? {
         guard let longest = (queues.map(\.outage) + probeOutages).max(by: { $0.milliseconds < $1.milliseconds }),
             !nodes.contains(where: { $0.isUnseenRestart && $0.milliseconds > longest.milliseconds })
@@ -120,12 +138,12 @@ private struct Report {
             let end = alarms.first { $0.level == .good && $0.subject == alarm.subject }.map { " to " + clock($0.time) }
             return "From \(clock(alarm.time))\(end ?? ""), \(alarm.subject): \(alarm.text)."
         }
-        // A problem of a queue that is older than the recording is no part of the incident.
+        // A queue's problem that is older than the recording is not part of the incident.
         let lasting = Verdict(last.problems).alarms.map(\.problem).filter { $0.kind.isOfCluster || $0.isBeginKnown }
         let lines: [[String?]] = [
             [
                 (absences.isEmpty ? "No node was seen to fail" : listed(absences)) + ".",
-                absences.isEmpty && waited >= 1_000
+                absences.isEmpty && waited >= Self.minNotableWait
                     ? "For \(FailoverWords.span(waited)), the broker waited for an unidentified node."
                     : nil,
                 unseen > 0 ? "For \(FailoverWords.span(unseen)), nothing was observed." : nil,
@@ -137,10 +155,7 @@ private struct Report {
                     : "Of the watched queues, \(affected.listed) \(affected.count == 1 ? "was" : "were") affected.",
             ],
             [
-                clients.map {
-                    "Of \($0.confirmed.counting("confirmed test message")), "
-                        + ($0.lost == 0 ? "none was" : $0.lost == 1 ? "1 was" : "\($0.lost.grouped) were") + " lost."
-                },
+                clients.map(lossSentence),
                 log.events.first { $0.kind == .split }.map { "From \(clock(logged: $0.at)) there was a split brain." },
                 restartedApart.map {
                     "\($0) restarted after it was cut off. On RabbitMQ 3 this discards data held only on its side, such as "
@@ -148,23 +163,34 @@ private struct Report {
                 },
             ],
             [last.aftermath.text],
-            [lasting.isEmpty ? nil : "At the end: \(listed(lasting.map { String($0.sentence.dropLast()) }))."],
+            [lasting.isEmpty ? nil : "At the end: \(listed(lasting.map(\.clause)))."],
         ]
         return lines.map { $0.compactMap { $0 }.joined(separator: " ") }.filter { !$0.isEmpty }
     }
 
-    private func listed(_ parts: [String]) -> String {
-        parts.prefix(3).joined(separator: "; ") + (parts.count > 3 ? "; and \((parts.count - 3).grouped) more" : "")
+    private func lossSentence(_ clients: ClusterTimeline.Clients) -> String {
+        let lost =
+            switch clients.lost {
+            case 0: "none was"
+            case 1: "1 was"
+            default: "\(clients.lost.grouped) were"
+            }
+        return "Of \(clients.confirmed.counting("confirmed test message")), \(lost) lost."
     }
 
-    /// What happened to each node, the longest absence first. The moments in which it passed from one state to another are left
-    /// to the table.
+    private func listed(_ parts: [String]) -> String {
+        let rest = parts.count - Self.maxListed
+        return parts.prefix(Self.maxListed).joined(separator: "; ") + (rest > 0 ? "; and \(rest.grouped) more" : "")
+    }
+
+    /// What happened to each node, the longest absence first. Brief transitions between states appear only in the
+    /// table.
     private func absences(_ nodes: [Absence]) -> [String] {
         let known = nodes.filter(\.isKnown)
         let absences = known.sorted { $0.milliseconds > $1.milliseconds }.map(\.node).distinctNames.map { name in
             let all = known.filter { $0.node == name }
             let long = all.filter(\.isLong)
-            let shown = long.isEmpty ? [all[0]] : Array(long.prefix(3))
+            let shown = long.isEmpty ? [all[0]] : Array(long.prefix(Self.maxListed))
             let repeats = all.count { $0.state == shown[0].state } - shown.count { $0.state == shown[0].state }
             return shown[0].outage.words + shown.dropFirst().map { ", later \($0.state) for \($0.length)" }.joined()
                 + (repeats > 0 ? ", and \(shown[0].state) \(repeats.counting("more time"))" : "")
@@ -176,7 +202,8 @@ private struct Report {
             }
     }
 
-    /// A node of RabbitMQ 3 that has restarted after a partition, by itself or not. It then takes the other side's data.
+    /// A RabbitMQ 3 node that restarted after a partition, automatically or not. Such a node takes the other side's
+    /// data.
     private var restartedApart: String? {
         guard let broker = last.capabilities, broker.product == .rabbitMQ, broker.mirrorsQueues else { return nil }
         return log.nodes.first { node in
@@ -208,7 +235,7 @@ private struct Report {
     /// An outage as a clause, and its length.
     private typealias Interruption = (words: String, milliseconds: Double)
 
-    /// A time in which a node or a link was not well, in words.
+    /// A time during which a node or a link was unhealthy, as text.
     private struct Absence {
         let node, state, from, length, evidence: String
         let begin, milliseconds: Double
@@ -236,8 +263,8 @@ private struct Report {
         let gaps = Set(log.unobserved.map(\.from))
         // A start takes a moment, and a time that was not observed has a line of its own.
         func isNotable(_ period: ClusterLog.Period) -> Bool {
-            if period.state == .unknown { return !gaps.contains(period.from) && period.least >= 5_000 }
-            return period.state != .starting || period.least >= 1_000
+            if period.state == .unknown { return !gaps.contains(period.from) && period.least >= Self.minNotableUnknown }
+            return period.state != .starting || period.least >= Self.minNotableStart
         }
         let ofNodes = names.sorted().flatMap { name in log.periods(ofNode: name).filter(isNotable).map { (name, $0) } }
         let ofLinks = log.linkPeriods.map {
@@ -249,7 +276,7 @@ private struct Report {
                 node: name, state: period.state?.rawValue ?? (isSlow ? "slow" : "cut"), from: begin(of: period),
                 length: length(of: period), evidence: period.begin.isInjected ? "injected" : period.begin.text,
                 begin: period.from, milliseconds: period.likelyLength,
-                isKnown: period.state != .unknown, isLong: period.least >= 3_000)
+                isKnown: period.state != .unknown, isLong: period.least >= Self.minLongAbsence)
         }
         let unseen = log.events.filter { $0.kind == .restarted && isInTime(until: $0.at) }.map { restart in
             Absence(
@@ -264,15 +291,16 @@ private struct Report {
     }
 
     private func begin(of period: ClusterLog.Period) -> String {
-        let isVague = period.isBeginUnknown || period.state != .unknown && period.from - period.begin.earliest > 3_000
+        let mayBeMuchEarlier = period.state != .unknown && period.from - period.begin.earliest > Self.maxBeginError
+        let isVague = period.isBeginUnknown || mayBeMuchEarlier
         return (isVague ? "before " : "") + clock(logged: period.from)
     }
 
     private func length(of period: ClusterLog.Period) -> String {
         let least = period.state == .unknown ? (period.end?.at ?? log.now) - period.from : period.least
-        let end = period.end == nil && log.now - period.until < 12_000 ? ", to the end" : ""
+        let end = period.end == nil && log.now - period.until < Self.endTolerance ? ", to the end" : ""
         guard log.isPolled, period.state != .unknown else { return FailoverWords.span(least) + end }
-        guard least >= 100 || period.most != nil else { return "an unknown time" }
+        guard least >= Self.minKnownLength || period.most != nil else { return "an unknown time" }
         let back = log.events.first {
             period.most == nil && period.state != nil && period.begin.queue == nil && $0.at > period.from
                 && $0.node == period.begin.node && $0.state == .running
@@ -280,7 +308,8 @@ private struct Report {
         return FailoverWords.length(least: least, most: period.most) + (back ?? end)
     }
 
-    /// What each failure did to each watched queue. A timeline keeps a minute of confirms, so each has its own state.
+    /// What each failure did to each watched queue. A timeline keeps only a minute of confirms, so each failure is read
+    /// from the state at its own time.
     private var queues: [QueueOutage] {
         guard !log.isPolled else { return polledQueues }
         let incidents = log.incidents
@@ -295,7 +324,7 @@ private struct Report {
                 all.lastIndex { $0.timeline.now < until } ?? 0, all.firstIndex { $0.timeline.now >= incident.at } ?? 0)
             let timeline = FailoverTimeline(recording.past.state(at: place).clusterLog, width: 1, incident: incident)
             let began = clock(logged: incident.at)
-            // The outages of the probe's queues are measured, and stand with its messages.
+            // The outages of the probe's queues are reported in the section on messages.
             return timeline.queues.filter { !$0.id.name.hasPrefix(ProbeReading.prefix) }.filter {
                 $0.leaderlessTime != nil || $0.outage.gap != nil || $0.wasDown
             }.map { queue in
@@ -400,7 +429,7 @@ private struct Report {
             let isOld = moment.state.status != .live || moment.state.cluster.hasHangingLists
             if isOld, since == nil { since = moment.state.queues.sampledAt ?? moment.state.time }
             guard !isOld || place == moments.count - 1, let start = since.take(),
-                moment.state.time - start > .seconds(10)
+                moment.state.time - start > Self.minStaleTime
             else { continue }
             gaps.append("Rates and lists from \(clock(start)) to \(clock(moment.state.time)): none were reported.")
         }

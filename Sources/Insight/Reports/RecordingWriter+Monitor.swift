@@ -11,8 +11,10 @@ extension RecordingWriter {
         .overview, .nodes, .queues, .channels, .exchanges, .wiring, .faults, .timeline,
         .leadership,
     ]
-    /// Of a broker with many queues, at most so many that have a problem are read in full.
+    /// On a broker with many queues, at most this many queues with a problem are read in full.
     private static let maxTroubledQueues = 20
+    /// If writing falls behind by more than this many states, the oldest are skipped.
+    private static let maxPendingStates = 64
 
     /// Polls a broker and records it until the task is cancelled. Then it closes the file.
     ///
@@ -25,12 +27,13 @@ extension RecordingWriter {
         _ broker: String, at endpoints: [PollingClient.Endpoint], vhost: String?, interval: Duration,
         diagnosis: DiagnosisOptions, probe: (any ConfirmProbing, QueueID)?, tell: (LoggedEvent) -> Void
     ) async throws {
-        let (states, publish) = AsyncStream.makeStream(of: MonitorState.self, bufferingPolicy: .bufferingNewest(64))
+        let (states, publish) = AsyncStream.makeStream(
+            of: MonitorState.self, bufferingPolicy: .bufferingNewest(Self.maxPendingStates))
         let client = PollingClient(
             endpoints: endpoints, interval: interval, visible: Self.resources, queues: .fullest(in: vhost),
             diagnosis: diagnosis
         ) { publish.yield($0) }
-        // Tasks of their own: after the cancellation the probe still deletes its queues, and reports that.
+        // Polling has its own task, because the probe still deletes its queues and reports that after the cancellation.
         let polling = Task { await client.run() }
         defer { polling.cancel() }
         defer { close() }
@@ -70,7 +73,7 @@ extension RecordingWriter {
         if let failure { throw failure }
     }
 
-    /// Of a broker with many queues, those that are worth a request of their own: the troubled and the fullest.
+    /// The queues worth reading individually on a broker with many: those with a problem, and the fullest.
     private static func queuesToRead(_ monitor: MonitorState) -> [QueueID] {
         let vhost = monitor.wantedQueues.vhost
         let troubled = monitor.problems.open.map(\.subject).filter {

@@ -223,7 +223,8 @@ import WarrenManagementModel
         let groups = [
             ("idle", 1_000, 0, 0), ("delay", 600, 20, 0), ("stuck", 20, 4, 1), ("unread", 2, 9, 0), ("down", 1, 0, 0),
         ]
-        var (counts, settings): ([QueueCounts.Entry], [QueueInfo]) = ([], [])
+        var counts: [QueueCounts.Entry] = []
+        var settings: [QueueInfo] = []
         for (name, count, ready, unacked) in groups {
             for number in 0..<count {
                 var queue = QueueInfo(vhost: "/", name: "\(name)-\(number)")
@@ -252,8 +253,8 @@ import WarrenManagementModel
 /// Seen on RabbitMQ 4.3.6: the newest sample of a queue had more messages than the list that was read 1.4 s before it.
 @Test("a growing queue does not seem to have fallen where the broker's samples meet the first reading")
 private func seam() {
-    var history = Timeline<Sample>()
-    var listed = Sample(nil)
+    var history = Timeline<StatsSample>()
+    var listed = StatsSample(nil)
     listed.ready = 280
     listed.published = 341
     history.record(listed, at: 0.5)

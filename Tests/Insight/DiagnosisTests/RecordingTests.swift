@@ -14,8 +14,8 @@ private struct Expectation: Decodable {
             func fits(_ pattern: String, _ text: String) -> Bool {
                 fnmatch(pattern, text, 0) == 0
             }
-            return fits(type, object.type.rawValue) && fits(name, object.name)
-                && (["vhost", "user", "broker"].contains(type) || fits(vhost, object.vhost))
+            let isInVhost = ["vhost", "user", "broker"].contains(type) || fits(vhost, object.vhost)
+            return fits(type, object.type.rawValue) && fits(name, object.name) && isInVhost
         }
     }
 
@@ -44,7 +44,9 @@ private func replay(_ name: String, findsCauses: Bool = true) throws -> (expecta
 {
     let lines = try lines(ofRecording: name)
     let expectations = try JSONDecoder().decode([Expectation].self, from: try #require(lines.first))
+    try #require(!expectations.isEmpty)
     var diagnosis = Diagnosis()
+    var evaluations = 0
     for line in lines.dropFirst() {
         switch try JSONDecoder().decode(DiagnosisStep.self, from: line) {
         case .begin(let wallClock):
@@ -53,12 +55,14 @@ private func replay(_ name: String, findsCauses: Bool = true) throws -> (expecta
         case .record(let reading, let time): diagnosis.record(reading, at: time)
         case .evaluate(let time):
             diagnosis.evaluate(at: time)
+            evaluations += 1
             let verdict = Verdict(diagnosis.log)
             for healthy in expectations where healthy.kind == nil {
                 #expect(healthy.kinds(in: verdict).isEmpty, "\(healthy.name) after \(time) s")
             }
         }
     }
+    try #require(evaluations > 0)
     return (expectations, Verdict(diagnosis.log))
 }
 

@@ -677,6 +677,8 @@ private let situations = consumers + losses + clients + surroundings + resources
 func rule(situation: Situation) throws {
     let watch = try situation.watch()
     #expect(watch.alarms == situation.alarm.map { [$0] } ?? [])
+    // A diagnosis that has not read the broker raises no alarm either.
+    if situation.alarm == nil { #expect(watch.diagnosis.log.hasLooked) }
     // An early alarm may become more exact, but none comes twice.
     #expect(
         situation.alarm == nil ? watch.raised.isEmpty : Set(watch.raised).count == watch.raised.count, "\(watch.raised)"
@@ -692,7 +694,12 @@ func rule(situation: Situation) throws {
 )
 func symptom(situation: Situation) throws {
     let watch = try situation.watch(findsCauses: false)
-    #expect(situation.alarm == nil ? watch.raised.isEmpty : !watch.alarms.isEmpty, "\(watch.raised)")
+    if situation.alarm == nil {
+        #expect(watch.diagnosis.log.hasLooked)
+        #expect(watch.raised.isEmpty)
+    } else {
+        #expect(!watch.alarms.isEmpty, "\(watch.raised)")
+    }
 }
 
 @Test("a short check names a shovel that had lost its target before")
@@ -721,12 +728,30 @@ func everyKind() {
         ])
 }
 
-@Test("closing the connection is no remedy for a poison message, an open transaction or a long task")
-func remedies() throws {
-    let chosen = situations.filter { $0.alarm?.contains(/redelivery-loop|open-transaction|celery/) == true }
-    try #require(chosen.count >= 3)
-    for situation in chosen {
-        let line = try #require(try situation.watch().verdict.alarms.first)
-        #expect(!line.remedies.contains { $0.action == .closeConnection })
+/// The actions of the remedies for an alarm, in each situation that raises it. A remedy that is only advice is nil.
+private func remedyActions(for alarm: String) throws -> [[Remedy.Action?]] {
+    let chosen = situations.filter { $0.alarm?.contains(alarm) == true }
+    try #require(!chosen.isEmpty, "no situation raises \(alarm)")
+    return try chosen.map { situation in
+        let watch = try situation.watch()
+        try #require(watch.alarms.first == situation.alarm)
+        let line = try #require(watch.verdict.alarms.first)
+        return line.remedies.map(\.action)
     }
+}
+
+@Test(
+    "a poison message, an open transaction and a long task have remedies, but closing the connection is not one",
+    arguments: ["redelivery-loop", "open-transaction", "stuck-consumer celery"])
+func remedies(alarm: String) throws {
+    for actions in try remedyActions(for: alarm) {
+        #expect(!actions.isEmpty)
+        #expect(!actions.contains(.closeConnection))
+    }
+}
+
+@Test("closing the connection is the first remedy for a consumer that hangs with several messages")
+func remedyForHungConsumer() throws {
+    let actions = try #require(try remedyActions(for: "stuck-consumer tasks").first)
+    #expect(actions == [.closeConnection, nil])
 }

@@ -231,7 +231,7 @@ struct Watch {
     var summary: String { (verdict.alarms.first?.problems ?? []).map(\.cause.summary).joined(separator: "; ") }
 }
 
-extension Request {
+extension DetailRequest {
     fileprivate var isForPast: Bool {
         switch self {
         case .queue, .channelPast, .vhostPast, .nodePast: true

@@ -25,7 +25,8 @@ private struct Watcher {
         observer.record(queues.map { QueueLeadership($0) }, from: second * 1_000 - 100)
         let members = ["a", "b", "c"].map { name in
             var member = ReplicaStatus(node: name)
-            member.state = name == down ? "noconnection" : name == orders ? "leader" : "follower"
+            let role = name == orders ? "leader" : "follower"
+            member.state = name == down ? "noconnection" : role
             return member
         }
         observer.record(members, of: queues[0].id, from: second * 1_000 - 100)
@@ -35,7 +36,8 @@ private struct Watcher {
     mutating func seeNodes(_ second: Double, down: String? = nil) {
         let nodes = ["a", "b", "c"].map { name in
             var node = NodeInfo(name: name)
-            (node.running, node.uptime) = (name != down, uptimes[name])
+            node.running = name != down
+            node.uptime = uptimes[name]
             return node
         }
         let time = second * 1_000

@@ -64,7 +64,7 @@ func partialStatus() {
         let answer = NodeSignal.Answer([status(["c", "d", "e"], silent: ["c"])], by: "d")
         observer.take(NodeSignal(node: "d", from: Double(second) * 1_000, to: Double(second) * 1_000, answer: answer))
     }
-    #expect(observer.states.allSatisfy { !$0.isAway })
+    #expect(observer.states.map(\.isAway) == [false, false, false, false, false])
 }
 
 @Test("when four nodes split into halves, neither half has a majority, and that does not flip")
@@ -110,7 +110,7 @@ func totalOutage() throws {
     let timeline = FailoverTimeline(observer.log, width: 60, showsRepair: true)
     #expect(timeline.queues.map(\.wasDown) == [true] && timeline.queues[0].downTime?.most ?? 0 >= 55_000)
     let middle = try #require(timeline.window.place(of: 30_000))
-    #expect(timeline.lanes.allSatisfy { $0.phases[middle] == .unknown })
+    #expect(timeline.lanes.map { $0.phases[middle] } == [.unknown, .unknown, .unknown])
 }
 
 @Test("the watched queues have a member on every node, also if the busiest ones do not")

@@ -87,6 +87,7 @@ func noLoss() {
     let picture = FailoverTimeline(Fixture.recording(now: 9_700), width: 50)
     #expect(picture.incident == nil)
     #expect(picture.window.end == 9_700 && picture.window.start == 7_700)
+    #expect(picture.queues.map(\.confirms.count) == [50, 50, 50])
     #expect(picture.queues.allSatisfy { $0.confirms.allSatisfy { ($0 ?? 0) > 0 } })
     #expect(picture.queues.allSatisfy { $0.gap == nil })
 }

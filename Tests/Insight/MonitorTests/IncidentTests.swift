@@ -97,7 +97,7 @@ func noFalseAlarm() {
         ("a", 7_000, .heartbeat(.answers)), ("b", 7_000, .heartbeat(.refused)),
     ]
     for answers in [ownNetwork, lateHeartbeat, lateMember, closedPort] {
-        #expect(observer(after: answers).states.allSatisfy { $0 == .running }, "\(answers)")
+        #expect(observer(after: answers).states == [.running, .running, .running], "\(answers)")
     }
 }
 
@@ -246,7 +246,10 @@ func deletedInOutage() {
     let missed: Answers = [1_000.0, 2_000].map { ("a", $0, .list(["a": .up, "b": .up, "c": .gone], drained: [])) }
     var observer = observer(after: [("c", 500, .heartbeat(.refused))] + missed)
     var queue = QueueInfo(vhost: "/", name: "q")
-    (queue.type, queue.leader, queue.members, queue.online) = ("quorum", "a", names, names)
+    queue.type = "quorum"
+    queue.leader = "a"
+    queue.members = names
+    queue.online = names
     observer.record([QueueLeadership(queue)], from: 2_000)
     let members = names.map { name in
         var member = ReplicaStatus(node: name)

@@ -54,7 +54,13 @@ import WarrenManagementModel
     @Test("the first answer for the screen waits only a quarter of a second for a slow one")
     func firstAnswer() {
         var rig = MonitorRig(.rabbit)
-        rig.work = { $0 == .capabilities ? 2 : $0 == .overview ? 0.01 : 0.8 }
+        rig.work = { query in
+            switch query {
+            case .capabilities: 2
+            case .overview: 0.01
+            default: 0.8
+            }
+        }
         rig.run(until: 3)
         #expect(rig.published.first { $0.overview.value != nil }?.time == .milliseconds(2_260))
     }

@@ -22,7 +22,8 @@ private func core() -> MonitorCore {
 func probeIsWatched() {
     var core = core()
     var reading = ProbeReading(probeName, at: 1_000)
-    (reading.nodes, reading.queues) = ([.init(name: "a")], [.init(name: probeName.name + ".1")])
+    reading.nodes = [.init(name: "a")]
+    reading.queues = [.init(name: probeName.name + ".1")]
     reading.confirmed = 40
     reading.lost = 1
     _ = core.apply(.probed(reading), at: .seconds(2))

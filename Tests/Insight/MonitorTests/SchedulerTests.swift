@@ -87,7 +87,8 @@ import WarrenManagementModel
         #expect(verdict.alarms.first?.problem.summary.hasPrefix("stale: ") == true)
         rig.work = { _ in 0 }
         rig.run(until: 200)
-        #expect(verdict.notChecked.isEmpty && verdict.alarms.allSatisfy { $0.problem.freshness == .current })
+        #expect(verdict.notChecked.isEmpty)
+        #expect(verdict.alarms.map(\.problem.freshness) == Array(repeating: .current, count: 30))
     }
 
     @Test("a list that hangs from the start does not stop the others, and is named as not checked")

@@ -3,7 +3,7 @@ import WarrenManagementModel
 
 /// Nothing leaves a delay queue whose messages have their own expirations. Only the message at the head of a queue expires, so
 /// one with a long expiration holds back all behind it (RabbitMQ, "Time-to-Live and Expiration": caveats).
-struct BlockedDelay: Rule {
+struct BlockedDelay: ProblemRule {
     static let kind = Problem.Kind.blockedDelay
     static let layer = Layer.cause
     static let explains: Set<Problem.Kind> = [.workWaits]
@@ -14,13 +14,13 @@ struct BlockedDelay: Rule {
     let usualSeconds: Seconds?
     let targets: [String]
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
             guard let delayed = queue.waiting?.delayed else { return nil }
             return Self(
                 ready: queue.latest.ready, blockedSeconds: delayed.seconds, usualSeconds: delayed.usualSeconds,
                 targets: queue.deadLetterTargets.map(\.id.name)
-            ).finding(.warning, queue.object, lasted: delayed.seconds, chart: (.ready, queue.ready))
+            ).detection(.warning, queue.object, lasted: delayed.seconds, chart: (.ready, queue.ready))
         }
     }
 

@@ -20,13 +20,13 @@ struct ByteUse: Sendable {
 
     private typealias Candidate = (holder: Holder, bytes: Double)
 
-    /// A holder is named if it has this share of the bytes in question. The estimates are rough.
+    /// A holder is named if it has this share of the bytes to be explained. The estimates are rough.
     private static let minShare = 1.0 / 3
-    /// Where no growth was seen, at least so many bytes are in question.
+    /// Even if no growth was seen, at least this many bytes are to be explained.
     private static let minBytes = 60_000_000.0
-    /// And at least this share of a node's memory. The runtime has much of the rest.
+    /// At least this share of a node's memory is to be explained. The runtime uses much of the rest.
     private static let minMemoryShare = 0.3
-    /// A purge does not help if all queues together have less than this share of the bytes in question.
+    /// A purge does not help if all queues together have less than this share of the bytes to be explained.
     private static let negligibleShare = 0.1
     /// The write-ahead log also has a copy of what the queues hold. It is to blame if it is this many times as large.
     private static let logMargin = 3.0
@@ -44,14 +44,15 @@ struct ByteUse: Sendable {
     init(_ resource: Resource, on node: String, grown: Int, _ facts: Facts) {
         let record = facts.observed.resources[node]
         let memory = resource == .memory ? Double(record?.latest.memory?.level ?? 0) : 0
-        let inQuestion = max(Double(grown), Self.minBytes, Self.minMemoryShare * memory)
-        let least = Self.minShare * inQuestion
+        let bytesToExplain = max(Double(grown), Self.minBytes, Self.minMemoryShare * memory)
+        let least = Self.minShare * bytesToExplain
 
         let all = facts.queues(on: node)
         let queues = Self.queues(all.filter { $0.record.type != .stream }, resource, worthPurgingFrom: least)
         let inQueues = queues?.bytes ?? 0
         let log = record?.writeAheadLog.map { (holder: Holder.writeAheadLog($0), bytes: Double($0.size)) }
-        let stored = log?.bytes ?? 0 >= Self.logMargin * inQueues || inQueues < least ? nil : queues
+        let isMostlyInLog = log?.bytes ?? 0 >= Self.logMargin * inQueues
+        let stored = isMostlyInLog || inQueues < least ? nil : queues
         let sizes = facts.meanMessageSizes
         let others =
             resource == .memory
@@ -65,7 +66,7 @@ struct ByteUse: Sendable {
         let isComplete =
             !facts.observed.isScreened && facts.has(.queues)
             && !facts.observed.vhosts.values.contains(where: \.info.isClosed)
-        queueBytes = isComplete && inQueues < Self.negligibleShare * inQuestion ? inQueues : nil
+        queueBytes = isComplete && inQueues < Self.negligibleShare * bytesToExplain ? inQueues : nil
         hasQuorumQueues = all.contains { $0.record.type == .quorum }
         raising = Self.raising(resource, facts)
     }
@@ -79,7 +80,8 @@ struct ByteUse: Sendable {
             let bodies = Double(queue.record.info?.messageBytes.asCount ?? 0)
             let own = Double(queue.record.info?.memory.asCount ?? 0)
             guard resource == .memory, queue.latest.total > 0 else { return bodies }
-            // The bodies of a quorum queue are in memory too, and not in its own figure. A classic queue pages them out.
+            // A quorum queue also keeps message bodies in memory, but its own figure omits them. A classic queue pages
+            // them out.
             return queue.record.type == .quorum ? max(own, bodies) : own
         }
         guard let largest = queues.max(by: { bytes($0) < bytes($1) }) else { return nil }
@@ -124,7 +126,7 @@ struct ByteUse: Sendable {
         }
     }
 
-    // MARK: Words
+    // MARK: Description
 
     var clients: [Client] {
         switch holder {
@@ -176,7 +178,7 @@ struct ByteUse: Sendable {
         }
     }
 
-    /// Changing the limit gains time in every case.
+    /// The remedy of changing the limit, which buys time whatever the cause.
     static func raising(_ resource: Resource, _ facts: Facts) -> Remedy {
         let command = resource == .memory ? "set_vm_memory_high_watermark" : "set_disk_free_limit"
         let how = facts.observed.broker?.isRabbitMQ == true ? " with rabbitmqctl \(command)" : ""
@@ -185,7 +187,7 @@ struct ByteUse: Sendable {
             : Remedy("Add disk space, or lower the limit\(how) if there is enough. That loses nothing.")
     }
 
-    /// Those that lose nothing come first.
+    /// The remedies that lose no messages come first.
     var remedies: [Remedy] {
         let purge = queueBytes.map { Remedy("Queues hold only \(Figures.octets($0)), so purging will not help.") }
         return [raising] + ownRemedies + [purge].compactMap { $0 }

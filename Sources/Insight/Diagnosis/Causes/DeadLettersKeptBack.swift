@@ -2,7 +2,7 @@ import WarrenBasics
 import WarrenManagementModel
 
 /// A quorum queue keeps dead letters that no target confirms (RabbitMQ, "Quorum Queues": at-least-once dead-lettering).
-struct DeadLettersKeptBack: Rule {
+struct DeadLettersKeptBack: ProblemRule {
     static let kind = Problem.Kind.deadLettersKeptBack
     static let layer = Layer.cause
     static let explains: Set<Problem.Kind> = [.workWaits, .queueFull]
@@ -12,14 +12,14 @@ struct DeadLettersKeptBack: Rule {
     /// The targets that are full, and refuse them.
     let fullQueues: [String]
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
             guard let lasted = queue.waiting?.keptBackFor else { return nil }
             let full = queue.deadLetterTargets.filter { $0.rules.refusesWhenFull && $0.reachedLimit != nil }
             return Self(
                 count: queue.record.info?.messagesDeadLettered ?? 0, exchange: queue.rules.deadLetterExchange ?? "",
                 fullQueues: full.map(\.id.name)
-            ).finding(
+            ).detection(
                 .warning, queue.object, with: full.map(\.object), lasted: lasted,
                 chart: (.ready, queue.history.map(\.keptBack)))
         }

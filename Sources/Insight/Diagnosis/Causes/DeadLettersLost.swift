@@ -2,7 +2,7 @@ import WarrenBasics
 import WarrenManagementModel
 
 /// Messages that consumers reject, or that reach the delivery limit, end up in no queue.
-struct DeadLettersLost: Rule {
+struct DeadLettersLost: ProblemRule {
     static let kind = Problem.Kind.deadLettersLost
     static let layer = Layer.cause
     static let needs: [Source] = [.queues, .bindings]
@@ -10,10 +10,10 @@ struct DeadLettersLost: Rule {
 
     let rejected: RejectedMessages
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
             guard let rejected = queue.disappearing?.rejected else { return nil }
-            return Self(rejected: rejected).finding(
+            return Self(rejected: rejected).detection(
                 rejected.isDeliberate ? .info : .critical, queue.object,
                 with: rejected.fate.objects(in: queue.id.vhost),
                 lasted: rejected.seconds, chart: (.losses, queue.history.map(\.discarded)))

@@ -2,17 +2,17 @@ import WarrenBasics
 import WarrenManagementModel
 
 /// Messages fail, wait and fail again without end, in a retry queue or by a quorum queue's delayed retry.
-struct EndlessRetries: Rule {
+struct EndlessRetries: ProblemRule {
     static let kind = Problem.Kind.endlessRetries
     static let layer = Layer.cause
     static let explains: Set<Problem.Kind> = [.workRepeats, .workWaits, .slowConsumers, .queueFull]
 
     let retries: Retries
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
             guard let retries = queue.repeating?.retries else { return nil }
-            return Self(retries: retries).finding(
+            return Self(retries: retries).detection(
                 .warning, queue.object, with: retries.retryQueue.map { [$0] } ?? [], lasted: retries.seconds,
                 chart: (.ready, retries.waiting))
         }

@@ -3,7 +3,7 @@ import WarrenManagementModel
 import WarrenTopology
 
 /// A full queue refuses the messages of a shovel or a federation link, which then sends them again and again.
-struct ForwardingRefused: Rule {
+struct ForwardingRefused: ProblemRule {
     static let kind = Problem.Kind.forwardingRefused
     static let layer = Layer.cause
     static let explains = ShovelStopped.explains.union([
@@ -17,7 +17,7 @@ struct ForwardingRefused: Rule {
     /// The delivery limit at which the source drops a refused message; nil if it keeps it.
     let deliveryLimit: Int?
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
             guard queue.rules.refusesWhenFull, let limit = queue.reachedLimit else { return nil }
             let fullFor = queue.ready.duration { $0 >= queue.latest.ready }
@@ -30,7 +30,7 @@ struct ForwardingRefused: Rule {
                 limit: limit, forwarder: forwarder, siblings: siblings.map(\.name),
                 deliveryLimit: source.flatMap(droppingLimit))
             let others = [forwarder.object, source?.object].compactMap { $0 } + siblings.map(BrokerObject.queue)
-            return cause.finding(
+            return cause.detection(
                 cause.deliveryLimit == nil ? .warning : .critical, queue.object, with: others, lasted: fullFor,
                 chart: (.ready, queue.ready))
         }
@@ -40,7 +40,7 @@ struct ForwardingRefused: Rule {
         let facts = queue.facts
         guard facts.targets(of: forwarder)?.contains(queue.id) == true else { return false }
         guard let source = facts.source(of: forwarder) else { return queue.unreadRate != nil }
-        // A local shovel is in no counter.
+        // No counter includes the messages of a local shovel.
         if forwarder.destinationProtocol == "local" { return source.latest.total > 0 }
         return source.history.map(\.redelivered).change(over: facts.patience) > 0
     }

@@ -2,7 +2,7 @@ import WarrenBasics
 import WarrenManagementModel
 
 /// A consumer without a prefetch limit has taken the backlog, so the others have nothing to do.
-struct HoardingConsumer: Rule {
+struct HoardingConsumer: ProblemRule {
     static let kind = Problem.Kind.hoardingConsumer
     static let layer = Layer.cause
     static let needs: [Source] = [.queues, .channels]
@@ -14,13 +14,13 @@ struct HoardingConsumer: Rule {
     let others: Int
     let heldByOthers: Int
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
             guard let hoard = queue.waiting?.hoard else { return nil }
             return Self(
                 client: hoard.client, held: hoard.held, acksPerSecond: hoard.acksPerSecond,
                 others: queue.consumers.count - 1, heldByOthers: queue.latest.unacked - hoard.held
-            ).finding(.warning, queue.object, lasted: hoard.seconds, chart: (.unacked, queue.history.map(\.unacked)))
+            ).detection(.warning, queue.object, lasted: hoard.seconds, chart: (.unacked, queue.history.map(\.unacked)))
         }
     }
 

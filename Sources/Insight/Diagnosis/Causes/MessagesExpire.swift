@@ -2,7 +2,7 @@ import WarrenBasics
 import WarrenManagementModel
 
 /// Messages expire before a consumer gets them.
-struct MessagesExpire: Rule {
+struct MessagesExpire: ProblemRule {
     static let kind = Problem.Kind.messagesExpire
     static let layer = Layer.cause
     static let explains: Set<Problem.Kind> = [.deadLettersArriving, .messagesDisappear]
@@ -15,7 +15,7 @@ struct MessagesExpire: Rule {
     let inPerSecond: Double
     let outPerSecond: Double
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
             let expired = queue.disappearing?.unread.flatMap { $0.isExpiry ? $0 : nil }
             let fate = queue.deadLetterFate
@@ -27,7 +27,7 @@ struct MessagesExpire: Rule {
                 fate: fate,
                 inPerSecond: queue.published.rate(over: facts.patience),
                 outPerSecond: queue.delivered.rate(over: facts.patience))
-            return cause.finding(
+            return cause.detection(
                 fate.isLost && expired != nil ? .critical : .warning, queue.object,
                 with: fate.objects(in: queue.id.vhost),
                 lasted: expired?.seconds ?? 0,

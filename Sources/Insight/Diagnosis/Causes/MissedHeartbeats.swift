@@ -3,14 +3,14 @@ import WarrenManagementModel
 
 /// A job takes longer than the heartbeat allows. A client that does not send heartbeats while it works loses its connection
 /// (RabbitMQ, "Detecting Dead TCP Connections with Heartbeats"), so its ack never arrives and the job starts again.
-struct MissedHeartbeats: Rule {
+struct MissedHeartbeats: ProblemRule {
     static let kind = Problem.Kind.missedHeartbeats
     static let layer = Layer.cause
     static let explains = RedeliveryLoop.explains.union([.redeliveryLoop])
 
-    /// The broker closes a connection once so many heartbeats are missing.
+    /// The broker closes a connection once it has missed this many heartbeats.
     private static let toleratedHeartbeats = 2.0
-    /// It checks once in each heartbeat, so a silent connection never lasts longer than this many.
+    /// The broker checks once per heartbeat, so a silent connection never lasts longer than this many.
     private static let maxSilentHeartbeats = 3.0
 
     let heartbeat: Seconds
@@ -18,12 +18,12 @@ struct MissedHeartbeats: Rule {
     let seconds: Seconds
     let ready: Int
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
             guard let cause = Self(queue) else { return nil }
             // Its user's short-lived connections are an effect.
             let users = queue.record.lastConnection?.user.map { [BrokerObject(.user, $0)] } ?? []
-            return cause.finding(
+            return cause.detection(
                 .warning, queue.object, with: users, lasted: cause.seconds, chart: (.ready, queue.ready))
         }
     }
@@ -46,7 +46,8 @@ struct MissedHeartbeats: Rule {
         let longestHold = heldRows.map { $0.until - $0.time }.max() ?? 0
         let isLongEnough =
             standstill.seconds / Double(reconnections) >= limit && longestHold + queue.facts.comparableTime >= limit
-        // A client that has kept a message for longer has sent its heartbeats, and ends for another reason.
+        // A client that has held a message for longer must have sent its heartbeats, so it disconnects for another
+        // reason.
         let attemptRows = history.map { $0.unacked > 0 ? $0.redelivered : -1 }.rows.filter {
             $0.value >= 0 && $0.until > history.end - standstill.seconds
         }

@@ -3,7 +3,7 @@ import WarrenManagementModel
 import WarrenTopology
 
 /// A queue stands still because nothing reads it.
-struct NoConsumer: Rule {
+struct NoConsumer: ProblemRule {
     static let kind = Problem.Kind.noConsumer
     static let layer = Layer.cause
     static let explains: Set<Problem.Kind> = [
@@ -25,7 +25,7 @@ struct NoConsumer: Rule {
     let hasLimit: Bool
     let forecast: Forecast?
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
             guard let standstill = queue.waiting?.standstill else { return nil }
             // Consumers that come and go, and finish nothing, have another problem.
@@ -44,7 +44,8 @@ struct NoConsumer: Rule {
                 displacement: isDisplaced ? queue.deadLetterFate : nil,
                 inactiveConsumers: queue.record.consumerCount ?? 0, holdsResults: queue.holdsResults,
                 hasLimit: queue.rules.limitsLength || queue.rules.messageTTL != nil, forecast: queue.forecast
-            ).finding(standstill.isAlarm ? .warning : .info, queue.object, lasted: alone, chart: (.ready, queue.ready))
+            ).detection(
+                standstill.isAlarm ? .warning : .info, queue.object, lasted: alone, chart: (.ready, queue.ready))
         }
     }
 

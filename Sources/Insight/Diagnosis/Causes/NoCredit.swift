@@ -2,7 +2,7 @@ import WarrenBasics
 import WarrenManagementModel
 
 /// The consumers of a queue are AMQP 1.0 links that ask for no more messages, although they hold none.
-struct NoCredit: Rule {
+struct NoCredit: ProblemRule {
     static let kind = Problem.Kind.noCredit
     static let layer = Layer.cause
     static let explains = StuckConsumer.explains
@@ -12,7 +12,7 @@ struct NoCredit: Rule {
     let seconds: Seconds
     let forecast: Forecast?
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
             guard let quiet = queue.waiting?.standstill?.seconds, queue.latest.unacked == 0,
                 let links = facts.consumingLinks[queue.id], links.allSatisfy({ $0.history.last?.credit == 0 })
@@ -20,7 +20,7 @@ struct NoCredit: Rule {
             return Self(
                 clients: links.map(\.client), ready: queue.latest.ready, seconds: quiet, forecast: queue.forecast
             )
-            .finding(.warning, queue.object, lasted: quiet, chart: (.ready, queue.ready))
+            .detection(.warning, queue.object, lasted: quiet, chart: (.ready, queue.ready))
         }
     }
 

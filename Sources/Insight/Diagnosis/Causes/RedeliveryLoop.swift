@@ -3,21 +3,21 @@ import WarrenManagementModel
 import WarrenTopology
 
 /// The same messages are delivered again and again: a consumer requeues them at once, or crashes on them.
-struct RedeliveryLoop: Rule {
+struct RedeliveryLoop: ProblemRule {
     static let kind = Problem.Kind.redeliveryLoop
     static let layer = Layer.cause
     static let explains = StuckConsumer.explains.union([
         .workRepeats, .stuckConsumer, .noConsumer, .deadLettersLost, .connectionChurn,
     ])
 
-    /// Below this many redeliveries a second, each attempt lasts long enough to be cut off from outside.
+    /// Below this many redeliveries per second, each attempt lasts long enough for a timeout to be what ends it.
     private static let slowRate = 0.1
 
     /// False if they may also be many messages that each fail once.
     let isCertain: Bool
     let redeliveriesPerSecond: Double
     let acksPerSecond: Double
-    /// The time over which both rates are the average.
+    /// The time over which both rates are averaged.
     let period: Seconds
     /// Whether consumers keep leaving and coming back.
     let isCrashing: Bool
@@ -25,7 +25,7 @@ struct RedeliveryLoop: Rule {
     let forwarder: Forwarder?
     let clients: [Client]
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
             guard let loop = queue.repeating?.redeliveries, MissedHeartbeats(queue) == nil else { return nil }
             let clients = queue.consumers.compactMap(\.client)
@@ -36,7 +36,7 @@ struct RedeliveryLoop: Rule {
                 forwarder: facts.connectedForwarders.first { $0.consumes(queue.id) },
                 clients: clients.count == 1 ? clients : [])
             let users = cause.isCrashing ? clients.compactMap { $0.user.map { BrokerObject(.user, $0) } } : []
-            return cause.finding(
+            return cause.detection(
                 loop.isLoop ? .warning : .info, queue.object, with: users, lasted: loop.seconds,
                 chart: (.redeliveries, queue.history.map(\.redelivered)))
         }

@@ -2,15 +2,18 @@ import WarrenBasics
 import WarrenManagementModel
 
 /// Consumers work, but more slowly than messages arrive, and for longer than any burst before.
-struct SlowConsumers: Rule {
+struct SlowConsumers: ProblemRule {
     static let kind = Problem.Kind.slowConsumers
     static let layer = Layer.cause
     static let explains: Set<Problem.Kind> = [.workWaits, .queueFull, .messagesExpire, .messagesDisappear]
 
+    /// The suggested number of consumers is capped, so that it can be converted to an integer.
+    private static let maxSuggestedConsumers = 1e6
+
     let ready: Int
     /// See ``QueueFacts/growth``.
     let recentGrowth: Double
-    /// The time over which the other rates are the average.
+    /// The time over which the other rates are averaged.
     let period: Seconds
     let growthPerSecond: Double
     /// Nil if deliveries are not counted.
@@ -22,7 +25,7 @@ struct SlowConsumers: Rule {
     /// The messages that a full queue loses instead of growing; nil if it is not full, or if no counter shows them.
     var overflowPerSecond: Double?
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
             guard let backlog = queue.waiting?.backlog else { return nil }
             return Self(
@@ -30,7 +33,7 @@ struct SlowConsumers: Rule {
                 growthPerSecond: max(0, queue.ready.rate(over: backlog.period)), outPerSecond: backlog.outPerSecond,
                 consumers: queue.record.consumerCount ?? 0, starved: queue.starved, forecast: queue.forecast,
                 overflowPerSecond: queue.reachedLimit == nil ? nil : queue.unreadRate
-            ).finding(.warning, queue.object, lasted: backlog.seconds, chart: (.ready, queue.ready))
+            ).detection(.warning, queue.object, lasted: backlog.seconds, chart: (.ready, queue.ready))
         }
     }
 
@@ -77,7 +80,7 @@ struct SlowConsumers: Rule {
             return [Remedy("Give high-priority messages their own queue, or add consumers.")]
         }
         guard let out = outPerSecond, consumers > 0 else { return [Remedy("Add consumers, or make them faster.")] }
-        let needed = min(1e6, Double(consumers) * (out + size) / out).rounded(.down) + 1
+        let needed = min(Self.maxSuggestedConsumers, Double(consumers) * (out + size) / out).rounded(.down) + 1
         return [
             Remedy(
                 "Run at least \(Int(needed).grouped) consumers instead of \(consumers.grouped), or make them faster.")

@@ -2,13 +2,16 @@ import WarrenBasics
 import WarrenManagementModel
 
 /// Consumers hold messages and acknowledge none, for much longer than their work usually takes.
-struct StuckConsumer: Rule {
+struct StuckConsumer: ProblemRule {
     static let kind = Problem.Kind.stuckConsumer
     static let layer = Layer.cause
     static let explains: Set<Problem.Kind> = [
         .workWaits, .slowConsumers, .unackedGrowth, .hoardingConsumer, .queueFull, .messagesExpire, .messagesDisappear,
         .deadLettersArriving,
     ]
+
+    /// The evidence describes at most this many consumers.
+    private static let maxListedHolders = 6
 
     /// The longest stall first.
     let holders: [Holder]
@@ -22,7 +25,7 @@ struct StuckConsumer: Rule {
     let secondsToTimeout: Seconds?
     let forecast: Forecast?
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
             guard let holders = queue.waiting?.holders, let longest = holders.map(\.seconds).max(),
                 ConsumerTimeout(queue) == nil
@@ -36,7 +39,7 @@ struct StuckConsumer: Rule {
                 mayBeLongJob: queue.holdsScheduledTasks || isFirstJob,
                 secondsToTimeout: first.consumer.flatMap(queue.timeout).map { $0 - first.seconds },
                 forecast: queue.forecast
-            ).finding(.warning, queue.object, lasted: longest, chart: (.acks, acks))
+            ).detection(.warning, queue.object, lasted: longest, chart: (.acks, acks))
         }
     }
 
@@ -59,7 +62,7 @@ struct StuckConsumer: Rule {
     }
 
     var evidence: [String] {
-        let lines = holders.prefix(6).map { holder in
+        let lines = holders.prefix(Self.maxListedHolders).map { holder in
             let prefetch = holder.consumer?.prefetch.map { " Its prefetch is \($0.grouped)." } ?? ""
             let name = holder.client.map { "The client \($0.name)" } ?? "A consumer"
             return

@@ -2,10 +2,13 @@ import WarrenBasics
 import WarrenManagementModel
 
 /// Consumers acknowledge messages, and yet hold more and more: they forget some, or take them faster than they work.
-struct UnackedGrowth: Rule {
+struct UnackedGrowth: ProblemRule {
     static let kind = Problem.Kind.unackedGrowth
     static let layer = Layer.cause
     static let explains: Set<Problem.Kind> = [.workWaits]
+
+    /// The forecast assumes at least this growth, so that it never divides by zero.
+    private static let minGrowthPerSecond = 1e-3
 
     let client: Client?
     let unacked: Int
@@ -14,7 +17,7 @@ struct UnackedGrowth: Rule {
     /// How many more they may hold; nil without a limit.
     let room: Int?
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
             guard let surplus = queue.waiting?.unacked else { return nil }
             let window = surplus.period
@@ -25,7 +28,7 @@ struct UnackedGrowth: Rule {
                 deliveriesPerSecond: queue.settled.rate(over: window) + unacked.rate(over: window),
                 acksPerSecond: queue.settled.rate(over: window),
                 room: limits.contains(nil) ? nil : limits.reduce(0) { $0 + $1.asCount } - queue.latest.unacked
-            ).finding(.warning, queue.object, lasted: surplus.seconds, chart: (.unacked, unacked))
+            ).detection(.warning, queue.object, lasted: surplus.seconds, chart: (.unacked, unacked))
         }
     }
 
@@ -41,7 +44,9 @@ struct UnackedGrowth: Rule {
     }
 
     var outlook: String? {
-        room.map { "In \((Double($0) / max(size, 1e-3)).asAge) the prefetch is full, and deliveries stop." }
+        room.map {
+            "In \((Double($0) / max(size, Self.minGrowthPerSecond)).asAge) the prefetch is full, and deliveries stop."
+        }
             ?? "Without a prefetch limit they keep piling up in the client."
     }
 

@@ -4,19 +4,19 @@ package import WarrenManagementModel
 package struct ClusterNode: Hashable, Sendable, Codable {
     /// Such as `rabbit@mq-1`.
     package var name: String
-    /// Running, or why not.
+    /// Whether the node is running, and if not, why not.
     package var state: NodeState
-    /// The state has lasted at least since this time; nil if no event tells.
+    /// The state has lasted at least since this time; nil if no event shows when it began.
     package var since: Double?
-    /// The earliest time at which the state may have begun; nil if it was so when the node was first seen.
+    /// The earliest time at which the state may have begun; nil if the node was already in it when first seen.
     package var notBefore: Double?
-    /// The only node whose reports the state rests on, so that it may be no more than a cut link between the two. Empty for
-    /// an unknown node behind a load balancer, and nil if there is other evidence.
+    /// The only node that reports this state, which may therefore be just a cut link between the two. Empty for an
+    /// unknown node behind a load balancer, and nil if there is other evidence.
     package var seenFrom: String?
     /// How the state is known, as the end of a sentence about the node; empty if there is nothing to explain.
     package var evidence = ""
 
-    /// A node without a past.
+    /// Creates a node without a history.
     package init(name: String, state: NodeState) {
         self.name = name
         self.state = state
@@ -24,13 +24,13 @@ package struct ClusterNode: Hashable, Sendable, Codable {
 
     /// Whether the node is known to serve clients.
     package var isServing: Bool { state.isServing }
-    /// Whether the node is known not to.
+    /// Whether the node is known not to serve clients.
     package var isAway: Bool { state.isAway }
 }
 
 /// What is known of a cluster now: the state of each node, and who reaches whom.
 package struct Cluster: Hashable, Sendable, Codable {
-    /// What one node has answered itself.
+    /// What one node has reported directly.
     package struct Contact: Hashable, Sendable, Codable {
         /// Nil if the console has no address of the node.
         package var heartbeat: Heartbeat?
@@ -40,21 +40,22 @@ package struct Cluster: Hashable, Sendable, Codable {
         package var reaches: [String: Bool] = [:]
     }
 
-    /// By name.
+    /// Sorted by name.
     package var nodes: [ClusterNode] = []
-    /// The links that are cut. Of a remote cluster, only those between nodes that run.
+    /// The links that are cut. For a remote cluster, only links between running nodes are included.
     package var cutLinks: [FaultState.Link] = []
-    /// The pairs of serving nodes of which no fresh answer shows that they reach each other.
+    /// The pairs of serving nodes that no recent response shows to reach each other.
     package var unconfirmedLinks: [[String]] = []
-    /// The serving nodes of which no answer shows that they have their data: the others list an emptied node as running.
+    /// The serving nodes that are not known to still have their data. Peers list a node that was wiped as running.
     package var unconfirmedNodes: [String] = []
     /// By the name of the node.
     package var contacts: [String: Contact] = [:]
-    /// Whether the nodes are asked one by one, and not only for their list.
+    /// Whether each node is polled individually, in addition to the list of nodes.
     package var isAsked = false
     /// False if the nodes are known only as members of quorum queues, so that there may be more.
     package var hasAllNodes = true
-    /// Whether the nodes wait for one that does not answer them. RabbitMQ then answers no list with statistics.
+    /// Whether the nodes are waiting for one that does not respond. RabbitMQ then stalls every list that includes
+    /// statistics.
     package var hasHangingLists = false
     /// Whether nodes that contradict each other answer at one address, so that no list can be trusted.
     package var isDivided = false
@@ -79,7 +80,7 @@ package struct Cluster: Hashable, Sendable, Codable {
     /// Whether the state of some node is not known.
     package var hasUnknownNodes: Bool { isOutOfContact || nodes.contains { $0.state == .unknown } }
 
-    /// Whether the lists wait for a node, and no answer tells for which. RabbitMQ 3 lists a silent node as running.
+    /// Whether the lists are waiting for a node that no response identifies. RabbitMQ 3 lists a silent node as running.
     package var isWaitingForUnknownNode: Bool {
         hasHangingLists && cutLinks.isEmpty && !nodes.contains { [.silent, .cutOff, .minority].contains($0.state) }
     }
@@ -89,7 +90,8 @@ package struct Cluster: Hashable, Sendable, Codable {
         func isApart(_ node: ClusterNode) -> Bool { node.state == .cutOff || node.state == .minority }
         func reach(_ one: ClusterNode, _ other: ClusterNode) -> Bool {
             guard isAsked else { return !cutLinks.contains { Set($0.between) == [one.name, other.name] } }
-            return isApart(one) == isApart(other) && (!isApart(one) || contacts[one.name]?.reaches[other.name] != false)
+            guard isApart(one) == isApart(other) else { return false }
+            return !isApart(one) || contacts[one.name]?.reaches[other.name] != false
         }
         guard nodes.contains(where: isApart), nodes.allSatisfy({ !isApart($0) || $0.seenFrom == nil }) else {
             return []

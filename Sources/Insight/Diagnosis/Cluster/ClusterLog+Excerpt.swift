@@ -1,7 +1,10 @@
 package import WarrenManagementModel
 
 extension ClusterLog {
-    /// What it has gained since an earlier state of itself. Merging all excerpts gives the recording again.
+    /// An excerpt repeats this many buckets of the earlier state, because they may have been incomplete.
+    private static let repeatedBuckets = 10.0
+
+    /// What the log has gained since an earlier state. Merging all excerpts reproduces the log.
     package func excerpt(since earlier: ClusterLog) -> ClusterTimeline {
         let known = Set(earlier.events)
         var excerpt = ClusterTimeline(
@@ -14,8 +17,8 @@ extension ClusterLog {
                 members: queue.members, online: queue.online)
             part.leaderlessAt = queue.leaderlessAt
             guard let track = queue.track else { return part }
-            // The last buckets of the earlier state may have been incomplete.
-            let from = earlier.queues.first { $0.id == queue.id }?.track.map { $0.end - 10 * ConfirmTrack.width }
+            let earlierEnd = earlier.queues.first { $0.id == queue.id }?.track?.end
+            let from = earlierEnd.map { $0 - Self.repeatedBuckets * ConfirmTrack.width }
             let first = track.buckets.indices.last {
                 track.buckets[$0] == nil || track.time(of: $0) < from ?? -.infinity
             }

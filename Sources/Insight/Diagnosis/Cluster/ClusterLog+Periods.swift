@@ -1,21 +1,21 @@
 package import WarrenManagementModel
 
 extension ClusterLog {
-    /// A time in which a node, a link or a queue was not well, or in which nothing was observed. Its ends are known only to
-    /// lie between two looks. Times are milliseconds.
+    /// A time during which a node, link or queue was unhealthy, or nothing was observed. Its start and end are known
+    /// only to lie between two polls. Times are milliseconds.
     package struct Period: Hashable, Sendable {
         /// The event that began it.
         package let begin: ClusterTimeline.Event
-        /// The event that ended it, also one after which its state was unknown; nil while it lasts.
+        /// The event that ended it, even if the state was unknown afterwards; nil while it lasts.
         package internal(set) var end: ClusterTimeline.Event?
         /// The state of a node; `down` for a queue that no member could take over; nil for an election or a link.
         package internal(set) var state: NodeState?
-        /// It has certainly lasted from this time …
+        /// The time from which it has certainly lasted.
         package internal(set) var from: Double
-        /// … until this one, which may be the same.
+        /// The time until which it has certainly lasted. It may equal ``from``.
         package internal(set) var until: Double
 
-        /// Whether it was so already when its subject was first seen.
+        /// Whether it had already begun when its subject was first seen.
         package var isBeginUnknown: Bool { begin.kind == .observed && begin.notBefore == nil && state != .unknown }
         /// Its shortest possible length.
         package var least: Double { max(0, until - from) }
@@ -40,7 +40,9 @@ extension ClusterLog {
     /// The times in which a node did not run or was not observed, oldest first.
     package func periods(ofNode name: String) -> [Period] {
         var periods: [Period] = []
-        for event in events where (event.node == name || event.node.isEmpty) && event.queue == nil {
+        for event in events where event.queue == nil {
+            // An event without a node applies to all nodes.
+            guard event.node == name || event.node.isEmpty else { continue }
             let old = periods.last.flatMap { $0.end == nil ? $0.state : nil } ?? .running
             guard let state = event.state(after: old), state != old else { continue }
             if old != .running { periods[periods.count - 1].close(by: event) }
@@ -120,16 +122,18 @@ extension ClusterTimeline.Event {
     /// The two ends of the link that it is about.
     package var link: Set<String>? { if case .link(let one, let other, _)? = fault { [one, other] } else { nil } }
 
-    /// Warren 0.2 names the other end of a link only in the text.
+    /// Whether it is about a single link. Warren 0.2 names the other end of a link only in the text.
     var isOfOneLink: Bool {
-        link != nil || fault == nil && isInjected && !text.isEmpty && [.cut, .healed].contains(kind)
+        if link != nil { return true }
+        return fault == nil && isInjected && !text.isEmpty && [.cut, .healed].contains(kind)
     }
 
     package func isAbout(_ id: QueueID) -> Bool {
         queue.exact == id.name.exact && vhost.map { $0.exact == id.vhost.exact } != false
     }
 
-    /// The state of its node after it; nil if it changes none. Warren's own cluster names only the fault.
+    /// The state of its node after the event; nil if the event does not change it. Warren's own cluster names only the
+    /// fault.
     func state(after old: NodeState) -> NodeState? {
         guard !isOfOneLink else { return nil }
         guard state == nil else { return state }

@@ -16,6 +16,8 @@ package struct ClusterLog: Hashable, Sendable {
     static let maxEvents = 400
     /// Maximum number of leader changes for each queue.
     static let maxLeaders = 100
+    /// A response that showed a queue without a leader counts as recent for this long.
+    private static let maxLeaderlessAge: Milliseconds = 12_000
 
     /// A watched queue.
     package struct Queue: Hashable, Sendable {
@@ -43,7 +45,7 @@ package struct ClusterLog: Hashable, Sendable {
         package var isReplicated: Bool { type != .classic || members.count > 1 }
         /// Whether it may have a leader although none is known: no recent answer has shown it without one.
         package func isLeaderUnknown(at now: Double) -> Bool {
-            leaderlessAt.map { $0 == 0 || now - $0 > 12_000 } == true
+            leaderlessAt.map { $0 == 0 || now - $0 > ClusterLog.maxLeaderlessAge } == true
         }
         /// Whether the queue has no leader because too few of its members are up.
         package var isInMinority: Bool {
@@ -61,7 +63,7 @@ package struct ClusterLog: Hashable, Sendable {
     package private(set) var now: Double = 0
     /// Wall-clock time of the last answer, seconds since 1970.
     package private(set) var wallClock: Double = 0
-    /// The present.
+    /// The current state of the cluster.
     package var cluster = Cluster()
     /// The watched queues, in the order of the last answer.
     package private(set) var queues: [Queue] = []
@@ -86,8 +88,10 @@ package struct ClusterLog: Hashable, Sendable {
     /// Creates an empty recording.
     package init(isPolled: Bool = false) { self.isPolled = isPolled }
 
-    /// Merges an answer. `isPolled`: the answer is built from polls, so nothing is known of the time before the first
-    /// one.
+    /// Merges a timeline into the log.
+    ///
+    /// - Parameter isPolled: Whether the timeline was built from polls, so that nothing is known from before the first
+    ///   one.
     package mutating func merge(_ answer: ClusterTimeline, isPolled: Bool = false) {
         // The clock went back, so the cluster has restarted. Drop the old times.
         if answer.now < now { self = ClusterLog() }
@@ -110,7 +114,7 @@ package struct ClusterLog: Hashable, Sendable {
         return queue
     }
 
-    /// Notes a time that was not observed, if an answer does not reach back to the last one. To be called before merging it.
+    /// Records an unobserved period if a timeline does not reach back to the previous one. Call this before merging it.
     package mutating func noteGap(before answer: ClusterTimeline) {
         let reach = answer.now - Double(ClusterTimeline.secondsMax) * 1_000
         guard now > 0, now < reach else { return }
@@ -123,13 +127,13 @@ package struct ClusterLog: Hashable, Sendable {
         }
     }
 
-    /// Takes the faults that Warren's own cluster has now.
+    /// Applies the current faults of Warren's own cluster.
     package mutating func merge(_ faults: FaultState) {
         setStates(faults.nodes.map { ($0.name, $0.state) })
         cluster.cutLinks = faults.links.filter(\.isCut)
     }
 
-    /// Takes the states that a cluster reports of itself, and dates them by the events.
+    /// Applies the node states that a cluster reports about itself, and dates them from the events.
     package mutating func setStates(_ states: [(name: String, state: NodeState)]) {
         cluster.nodes = states.map { name, state in
             if let known = cluster[name], known.state == state, known.since != nil { return known }
@@ -145,14 +149,15 @@ package struct ClusterLog: Hashable, Sendable {
     mutating func advance(to time: Double, wallClock: Double) {
         now = time
         self.wallClock = wallClock
-        if isPolled, firstPoll == nil || nodes.isEmpty && queues.isEmpty { firstPoll = now }
+        let knowsNothing = nodes.isEmpty && queues.isEmpty
+        if isPolled, firstPoll == nil || knowsNothing { firstPoll = now }
     }
 
     /// Adds an event, which may be dated before the last ones.
     mutating func append(_ event: Event) {
         events.insert(event, at: events.lastIndex { $0.at <= event.at }.map { $0 + 1 } ?? 0)
         guard events.count > Self.maxEvents else { return }
-        // Elections are many, and must not push out the failures that have caused them.
+        // Elections are frequent, and must not push out the failures that caused them.
         let isOfQueues = events.count { $0.queue != nil } > Self.maxEvents / 2
         events.remove(at: events.firstIndex { ($0.queue != nil) == isOfQueues } ?? 0)
         hasDroppedEvents = true

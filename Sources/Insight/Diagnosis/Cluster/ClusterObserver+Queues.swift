@@ -1,7 +1,7 @@
 package import WarrenManagementModel
 
-/// Who leads the watched queues: by their own reports, and by the states of their nodes. Brokers go on naming a dead node as
-/// a leader, and for a classic queue they never stop.
+/// Determines the leaders of the watched queues from the queues' own reports and from the states of their nodes.
+/// Brokers keep naming a dead node as the leader for a while, and for a classic queue they never stop.
 extension ClusterObserver {
     struct WatchedQueue: Sendable {
         enum Status: Equatable {
@@ -32,7 +32,11 @@ extension ClusterObserver {
     }
 
     /// How old the leaders in a list of queues may be.
-    private static let listAge = 10_000.0
+    private static let listAge: Milliseconds = 10_000
+    /// A list that took this long has been stalled, and is ignored.
+    private static let maxListDelay: Milliseconds = 10_000
+    /// If a queue without a leader went unobserved for longer than this, it may have had one in between.
+    private static let maxElectionGap: Milliseconds = 8_000
 
     /// The watched queues as they are known now.
     package var leaderships: [QueueLeadership] {
@@ -56,7 +60,7 @@ extension ClusterObserver {
         updateQueues()
     }
 
-    /// Takes queues from a list, or from single requests that were sent at `from`.
+    /// Records queues from a list or from individual requests. `from` is when the request was sent.
     package mutating func record(_ reports: [QueueLeadership], from: Double) {
         guard from >= blindAt, !cluster.isDivided else { return }
         for report in reports {
@@ -68,9 +72,9 @@ extension ClusterObserver {
                 record(report.replicas, of: report.id, from: from)
                 continue
             }
-            // A list that has hung, or that was made soon after a change, shows what was before.
+            // A list that was stalled, or that was made soon after a change, shows the earlier state.
             let changed = cluster.nodes.filter { report.leader == nil || $0.name == report.leader }.compactMap(\.since)
-            guard from - Self.listAge >= queues[place].reportedAt.lowerBound, log.now - from < 10_000,
+            guard from - Self.listAge >= queues[place].reportedAt.lowerBound, log.now - from < Self.maxListDelay,
                 !report.isReplicated || changed.allSatisfy({ from - $0 > Self.listAge })
             else { continue }
             take(report, at: place, from - Self.listAge)
@@ -78,12 +82,13 @@ extension ClusterObserver {
         updateQueues()
     }
 
-    /// Takes what the members of a watched queue report of themselves.
+    /// Records what the members of a watched queue report about themselves. `from` is when the request was sent.
     package mutating func record(_ members: [ReplicaStatus], of id: QueueID, from: Double) {
         guard let place = queues.firstIndex(where: { $0.report.id == id }), from >= blindAt,
             from >= queues[place].reportedAt.lowerBound
         else { return }
-        // The small side of a partition does not know who leads. And the cause of a loss is logged before its effect.
+        // Skip reports from the minority side of a partition, which does not know the leader. Also wait until the
+        // missed nodes are judged to be away, so that the cause of a loss is logged before its effect.
         let missed = members.filter { NodeSignal.Reach($0).isMiss }.map { cluster[$0.node] }
         guard members.contains(where: \.isUp), missed.allSatisfy({ $0?.isAway != false }),
             missed.count * 2 < members.count || missed.allSatisfy({ $0?.isAway == true })
@@ -103,7 +108,8 @@ extension ClusterObserver {
 
     private mutating func take(_ report: QueueLeadership, at place: Int, _ from: Double) {
         queues[place].leaderlessReports = report.leader == nil ? queues[place].leaderlessReports + 1 : 0
-        (queues[place].report, queues[place].reportedAt) = (report, from...max(from, log.now))
+        queues[place].report = report
+        queues[place].reportedAt = from...max(from, log.now)
     }
 
     /// Notes when the terms of the watched queues rise: a member does that when it stands for election, and wins within
@@ -116,7 +122,8 @@ extension ClusterObserver {
         }
     }
 
-    /// A node in a minority still serves its classic queues, and a drained one has stopped its members of the others.
+    /// A node in a minority still serves its classic queues. A drained node has stopped its members of replicated
+    /// queues.
     private func isAway(_ node: ClusterNode, for queue: QueueLeadership) -> Bool {
         queue.needsMajority ? node.state != .running && node.state != .unknown : node.isAway && node.state != .minority
     }
@@ -147,7 +154,7 @@ extension ClusterObserver {
             return (.unknown, nil, nil)
         }
         guard let leader = report.leader else {
-            // A leadership that moves between two nodes that run is no loss.
+            // A transfer of leadership between two running nodes is not a loss.
             if !queue.isLost, away.isEmpty, queue.leaderlessReports < 2 { return (queue.status, nil, nil) }
             return (.electing, nil, report.replicas.isEmpty ? nil : reportedAt)
         }
@@ -189,7 +196,8 @@ extension ClusterObserver {
         let old = queue
         let report = queue.report
         // A node that has gone away may also have taken a new leader with it, which no report has named.
-        let isInterrupted = new.status == .electing && new.seenAt.map { $0 - (old.seenAt ?? $0) > 8_000 } == true
+        let unobservedFor = new.seenAt.map { $0 - (old.seenAt ?? $0) } ?? 0
+        let isInterrupted = new.status == .electing && unobservedFor > Self.maxElectionGap
         queue.status = new.status
         queue.seenAt = [old.seenAt, new.seenAt].compactMap { $0 }.max()
         if case .led = new.status { queue.ledAt = queue.seenAt }
@@ -204,8 +212,9 @@ extension ClusterObserver {
             queue.leader = (leader, report.term)
             queue.isLost = false
             guard old.isLost || old.leader.map({ $0.node != leader }) == true else { return }
-            // A leader that has its majority again goes on without an election.
-            let isElected = report.isReplicated && (report.term == nil || report.term != old.leader?.term)
+            // A leader that regains its majority continues without an election.
+            let mayHaveNewTerm = report.term == nil || report.term != old.leader?.term
+            let isElected = report.isReplicated && mayHaveNewTerm
             event.kind = isElected ? .leaderElected : .available
             event.node = leader
             event.term = report.term
@@ -220,7 +229,7 @@ extension ClusterObserver {
         case .electing, .down:
             if new.status == .down, report.needsMajority {
                 event.text = lossOfMajority(among: report.members)
-                // The leader's own node may be well.
+                // The leader's own node may be healthy.
                 if let cause = new.cause, cluster[event.node]?.state == .running { event.node = cause.name }
             }
             if let cause = new.cause {

@@ -5,22 +5,34 @@ import WarrenManagementModel
 ///
 /// A change happened after the old state was last seen and before the new one was first seen. Its event has both times.
 package struct ClusterObserver: Sendable {
-    /// How long a state may go without evidence before it is unknown, and how long no node may answer before that time
-    /// counts as not observed. Both grow with ``pace``.
-    private static let (lifetime, maxSilence) = (20_000.0, 10_000.0)
-
-    /// A node that is only slow may not answer for this long.
-    private static let maxDelay = 5_000.0
-    /// A node that responds again is found by its peers within this time, or else missed by them.
-    private static let rejoinTime = NodeEvidence.reconnectTime + 2_000
-    /// An uptime is that of the last statistics, so the start that it gives may be off by up to this much.
-    private static let startError = 15_000.0
+    /// How long a state may go without evidence before it is unknown. Grows with ``pace``.
+    private static let lifetime: Milliseconds = 20_000
+    /// Added to the lifetime while lists are stalled, because a report then takes up to 24 s.
+    private static let stalledListAllowance: Milliseconds = 8_000
+    /// If no node answers for this long, that time counts as not observed. Grows with ``pace``.
+    private static let maxSilence: Milliseconds = 10_000
+    /// A node that is merely slow may take this long to answer.
+    private static let maxDelay: Milliseconds = 5_000
+    /// Once a node responds again, its peers either find it or miss it within this time.
+    private static let rejoinTime: Milliseconds = NodeEvidence.reconnectTime + 2_000
+    /// An uptime comes from the last statistics, so the start time derived from it may be off by up to this much.
+    private static let startError: Milliseconds = 15_000
+    /// The nodes are judged at least this often, even without a new answer.
+    private static let judgingInterval: Milliseconds = 1_000
+    /// The nodes are judged only if the last answer is more recent than this. Grows with ``pace``.
+    private static let maxAnswerAge: Milliseconds = 2_000
+    /// A node that has joined the cluster counts as starting, rather than down, for this long.
+    private static let maxJoinTime: Milliseconds = 120_000
+    /// Once a peer reports being in a minority, a serving node becomes unknown after this long without evidence.
+    private static let lifetimeBesideMinority: Milliseconds = 6_000
+    /// A link stays cut for this long after the evidence has stopped showing that.
+    private static let cutLinkLifetime: Milliseconds = 5_000
 
     package internal(set) var log = ClusterLog(isPolled: true)
-    /// How long it takes until the list of nodes is read again, unless the nodes are asked one by one.
+    /// The milliseconds between two readings of the list of nodes, if the nodes are not polled individually.
     package var pace = 0.0
     var queues: [WatchedQueue] = []
-    /// The nodes that were away, until their members of all watched queues have the leaders' logs.
+    /// The nodes that were away and whose members of the watched queues have not all caught up with their leaders.
     var catchingUp: Set<String> = []
     /// Answers to requests that were sent before this time are ignored: the console may have been suspended since.
     private(set) var blindAt = -Double.infinity
@@ -28,7 +40,7 @@ package struct ClusterObserver: Sendable {
     private var evidence = NodeEvidence()
     /// The last known state of each node, when it was last seen, and when that answer came.
     private(set) var lastSeen: [String: (state: NodeState, at: Double, notedAt: Double)] = [:]
-    /// When each node that does not run was last seen to run. One that was never seen to has no entry.
+    /// For each node that is not running, when it was last seen running. A node that never was has no entry.
     private(set) var wellAt: [String: Double] = [:]
     /// When each node was last seen to serve before a time in which nothing was observed.
     private var servedUntil: [String: Double] = [:]
@@ -42,7 +54,7 @@ package struct ClusterObserver: Sendable {
     private var heardAt: Double?
     /// Until when the cluster was surely observed. A late answer may consist of parts that came much earlier.
     private var observedUntil = 0.0
-    /// Whether a request has failed since then, and whether its connection was refused.
+    /// How the last request failed, if one has failed since the last answer.
     private var failure: Heartbeat?
     private var judgedAt = 0.0
     private var stateChangedAt: Double?
@@ -69,11 +81,15 @@ package struct ClusterObserver: Sendable {
     /// Drops the answers of a node, because they may have come from another one.
     package mutating func forget(_ node: String) { evidence.forget(node) }
 
-    /// Lets time pass. To be called before each answer, and whenever the log is read.
+    /// Advances the clock. Call this before recording each answer, and before reading the log.
+    ///
+    /// - Parameters:
+    ///   - now: Milliseconds on the monitor's clock.
+    ///   - wallClock: Seconds since 1970.
     package mutating func advance(to now: Double, wallClock: Double) {
         log.advance(to: now, wallClock: wallClock)
         if let heardAt, now - heardAt > Self.maxSilence + 2 * pace { loseSight() }
-        if now - judgedAt >= 1_000 { judge() }
+        if now - judgedAt >= Self.judgingInterval { judge() }
         judgeContact()
     }
 
@@ -93,7 +109,7 @@ package struct ClusterObserver: Sendable {
         judgeContact()
     }
 
-    /// Nothing is said about the present as soon as every node fails, which is long before that time counts as not observed.
+    /// Marks the cluster as out of contact as soon as every node fails, long before that time counts as not observed.
     private mutating func judgeContact() {
         guard let heardAt, let failure, evidence.pulses.values.allSatisfy(\.fails) else {
             if cluster.isOutOfContact { log.cluster.isOutOfContact = false }
@@ -102,6 +118,7 @@ package struct ClusterObserver: Sendable {
         log.cluster.isOutOfContact = failure != .silent || log.now - heardAt > Self.maxDelay
     }
 
+    /// Records one answer of one node, and logs the changes that it shows.
     package mutating func record(_ signal: NodeSignal) {
         guard signal.from >= blindAt, signal.isAnswered || heardAt != nil else { return }
         if signal.isAnswered {
@@ -128,7 +145,9 @@ package struct ClusterObserver: Sendable {
         }
         updateQueues()
         log.append(Event(at: since, kind: .observed, node: "", state: .unknown))
-        (self.heardAt, blindAt, cutLinks) = (nil, log.now, [:])
+        heardAt = nil
+        blindAt = log.now
+        cutLinks = [:]
         evidence.forgetPresent()
         let nodes = cluster.nodes
         let isAsked = isAsked
@@ -162,8 +181,8 @@ package struct ClusterObserver: Sendable {
         }
     }
 
-    /// The uptime of a node that has restarted between two looks begins again. Its outage lies between the last time at which
-    /// it was seen to serve and the first time at which it was seen to serve again.
+    /// Finds the nodes that restarted between two polls, by the reset of their uptimes. The outage lies between the
+    /// last time that such a node was seen serving and the first time that it was seen serving again.
     private mutating func findRestarts(_ uptimes: [String: Int], _ signal: NodeSignal) {
         for (name, uptime) in uptimes.sorted(by: <) {
             guard let node = cluster[name], node.isServing else { continue }
@@ -185,8 +204,8 @@ package struct ClusterObserver: Sendable {
 
     private mutating func judge() {
         let now = log.now
-        // While no node answers, it is open whether this time counts as observed.
-        guard let heardAt, now - heardAt < 2_000 + pace else { return }
+        // While no node answers, it is not yet known whether this time will count as observed.
+        guard let heardAt, now - heardAt < Self.maxAnswerAge + pace else { return }
         judgedAt = now
         evidence.expire(at: now)
         for node in cluster.nodes {
@@ -194,23 +213,22 @@ package struct ClusterObserver: Sendable {
             var verdict = evidence.verdict(
                 on: node, seenAt: seenAt, wasWell: lastSeen[node.name]?.state.isServing != false, in: cluster)
             if let joinedAt = joining[node.name] {
-                if verdict?.state.isServing == true || now - joinedAt > 120_000 { joining[node.name] = nil }
+                if verdict?.state.isServing == true || now - joinedAt > Self.maxJoinTime { joining[node.name] = nil }
                 if let found = verdict, found.state == .down || found.state == .starting {
                     verdict = NodeEvidence.Verdict(
                         state: .starting, since: joinedAt, seenAt: max(joinedAt, found.seenAt), notBefore: joinedAt,
                         evidence: "is joining the cluster")
                 }
             }
-            // What was seen before the last change says nothing new.
-            if let found = verdict, found.state != node.state, found.state != .unknown,
-                found.seenAt < node.since ?? 0 && node.state != .unknown
-                    || found.seenAt <= seenAt && node.state != .running
-            {
-                verdict = nil
+            // Evidence from before the last change says nothing new.
+            if let found = verdict, found.state != node.state, found.state != .unknown {
+                let predatesState = found.seenAt < node.since ?? 0 && node.state != .unknown
+                let predatesLastSighting = found.seenAt <= seenAt && node.state != .running
+                if predatesState || predatesLastSighting { verdict = nil }
             }
-            if verdict?.seenAt ?? -.infinity <= seenAt, verdict?.state ?? node.state == node.state,
-                let doubt = doubt(about: node, at: now)
-            {
+            let hasNoNewEvidence = verdict?.seenAt ?? -.infinity <= seenAt
+            let keepsState = verdict?.state ?? node.state == node.state
+            if hasNoNewEvidence, keepsState, let doubt = doubt(about: node, at: now) {
                 verdict = unknown(since: now, doubt)
             }
             if let verdict { change(node, to: verdict) }
@@ -219,10 +237,10 @@ package struct ClusterObserver: Sendable {
         updateQueues()
     }
 
-    /// Why the state of a node without new evidence no longer counts; nil while it does.
+    /// Why the last known state of a node without new evidence can no longer be trusted; nil while it can.
     private func doubt(about node: ClusterNode, at now: Double) -> String? {
         guard let last = lastSeen[node.name] else { return nil }
-        if node.isServing, now - last.notedAt > 6_000,
+        if node.isServing, now - last.notedAt > Self.lifetimeBesideMinority,
             let other = cluster.nodes.first(where: { $0.state == .minority && $0.since ?? now >= last.at })
         {
             return "is unreachable from \(other.name), which may itself be cut off"
@@ -236,12 +254,13 @@ package struct ClusterObserver: Sendable {
         {
             return "responds again, but is not yet known to have rejoined its peers"
         }
-        // A report takes up to 24 s while nodes are silent.
-        let lifetime = Self.lifetime + 2 * pace + (cluster.hasHangingLists ? 8_000 : 0)
+        let lifetime = Self.lifetime + 2 * pace + (cluster.hasHangingLists ? Self.stalledListAllowance : 0)
         return now - last.notedAt > lifetime ? "is missing from recent responses" : nil
     }
 
-    /// `isQuiet`: the change of a node that serves gets no event, because another one stands for all nodes.
+    /// Applies a verdict to a node, and logs an event if its state changes.
+    ///
+    /// - Parameter isQuiet: Logs no event for a running node, because one event stands for all nodes.
     private mutating func change(_ old: ClusterNode, to verdict: NodeEvidence.Verdict, isQuiet: Bool = false) {
         guard let place = cluster.nodes.firstIndex(where: { $0.name == old.name }) else { return }
         let last = lastSeen[old.name]
@@ -252,7 +271,8 @@ package struct ClusterObserver: Sendable {
             node.seenFrom = verdict.seenFrom
         }
         if state != old.state {
-            let isFromWell = last?.state ?? .running == .running && state != .running && state != .unknown
+            let wasRunning = (last?.state ?? .running) == .running
+            let isFromWell = wasRunning && state != .running && state != .unknown
             var notBefore = isFromWell ? verdict.notBefore.flatMap { $0.isFinite ? $0 : nil } : last?.at
             var since = verdict.since > notBefore ?? -.infinity ? verdict.since : max(verdict.seenAt, notBefore ?? 0)
             since = min(log.now, max(since, old.since ?? 0, blindAt))
@@ -294,7 +314,8 @@ package struct ClusterObserver: Sendable {
                 .nodeDown
             default: .observed
             }
-        let needsEvidence = node.seenFrom != nil && node.state != .stopped || ![.nodeDown, .drained].contains(kind)
+        let restsOnOneObserver = node.seenFrom != nil && node.state != .stopped
+        let needsEvidence = restsOnOneObserver || ![.nodeDown, .drained].contains(kind)
         return Event(
             at: node.since ?? log.now, notBefore: node.notBefore, kind: kind, node: node.name, state: node.state,
             text: needsEvidence && !node.evidence.isEmpty ? "it \(node.evidence)" : "")
@@ -321,7 +342,7 @@ package struct ClusterObserver: Sendable {
         for (pair, times) in known.sorted(by: { $0.key < $1.key }) where cut[pair] == nil {
             let isServing = serving.contains(pair.one) && serving.contains(pair.other)
             let works = isServing && evidence.isConfirmed(pair, at: now)
-            guard works || !isServing || now - times.notedAt > 5_000 else { continue }
+            guard works || !isServing || now - times.notedAt > Self.cutLinkLifetime else { continue }
             cutLinks[pair] = nil
             log.append(
                 Event(

@@ -2,6 +2,11 @@ import WarrenBasics
 package import WarrenManagementModel
 
 extension ClusterTimeline.Event {
+    /// The text mentions how much earlier an event may have happened if that is at least this long.
+    private static let minStatedUncertainty: Milliseconds = 3_000
+    /// Times are capped at this, so that converting them to a `Duration` cannot overflow.
+    private static let maxUncertainty: Milliseconds = 1e12
+
     /// The queue that the event is about, or else its node, or else the console.
     package var subject: String { queue ?? (node.isEmpty ? "console" : node) }
 
@@ -10,18 +15,21 @@ extension ClusterTimeline.Event {
         let term = term.map { ", term \($0)" } ?? ""
         if case .link(_, let other, let fault)? = fault {
             let isFound = kind == .observed
-            return "the link to \(other) "
-                + (fault == .slow
-                    ? "is slow"
-                    : fault == .cut
-                        ? isFound ? "was already cut" : "is cut"
-                        : isFound ? "is no longer known to be cut" : "works again")
+            let condition =
+                switch fault {
+                case .slow: "is slow"
+                case .cut: isFound ? "was already cut" : "is cut"
+                default: isFound ? "is no longer known to be cut" : "works again"
+                }
+            return "the link to \(other) \(condition)"
         }
         // Warren's own cluster says what happened to a node.
         if state == nil, [.nodeDown, .nodeUp, .nodeServing].contains(kind), !text.isEmpty { return text }
         let base: String
         switch kind {
-        case .nodeDown: base = state == .silent ? "went silent" : state == .stopped ? "was stopped" : "is down"
+        case .nodeDown where state == .silent: base = "went silent"
+        case .nodeDown where state == .stopped: base = "was stopped"
+        case .nodeDown: base = "is down"
         case .nodeUp: base = "starts"
         case .nodeServing: base = "is back in service"
         case .minority: base = "cannot reach a majority" + (state == nil ? ", closes client connections" : "")
@@ -43,15 +51,16 @@ extension ClusterTimeline.Event {
         case .joined: base = "joined the cluster"
         case .removed: base = "was removed from the cluster"
         case .restarted:
-            let most = Figures.wholeAge(.milliseconds(min(at - earliest + 999, 1e12)))
+            // Adding 999 ms rounds up to whole seconds.
+            let most = Figures.wholeAge(.milliseconds(min(at - earliest + 999, Self.maxUncertainty)))
             return "has restarted, as its uptime shows; it was down for up to \(most)"
         case .split: base = "split brain: the network is back, but the two sides still run separately"
         case .observed: base = observation
         }
         // A change is dated when it is seen, and the answers may have been far apart.
         let doubt =
-            kind == .observed || at - earliest < 3_000
-            ? "" : " (or up to \(Figures.wholeAge(.milliseconds(min(at - earliest, 1e12)))) earlier)"
+            kind == .observed || at - earliest < Self.minStatedUncertainty
+            ? "" : " (or up to \(Figures.wholeAge(.milliseconds(min(at - earliest, Self.maxUncertainty)))) earlier)"
         return [base + doubt, text].filter { !$0.isEmpty }.joined(separator: "; ")
     }
 

@@ -10,21 +10,23 @@ package struct Incident: Hashable, Sendable {
     /// The earliest time at which the incident may have begun.
     package var earliest: Double { cause.earliest }
 
-    /// Where its picture begins. An unseen restart is dated by its end, so its picture begins when the node last served.
+    /// Where its chart begins. An unseen restart is dated by its end, so its chart begins when the node last served.
     package var begin: Double { cause.kind == .restarted ? min(earliest, at) : at }
 
     /// Causes closer than this count as one incident, milliseconds: isolating a node cuts each of its links.
     static let sameCauseSpan = 100.0
     /// A leader or a majority that is lost within this time after an incident is a consequence of that incident, milliseconds.
     package static let consequenceSpan = 5_000.0
-    /// The confirms of this time before an incident belong to it, and so does a pause that begins within `reach` after it.
-    package static let (lead, reach) = (500.0, 1_500.0)
+    /// The confirms of this many milliseconds before an incident belong to it.
+    package static let lead = 500.0
+    /// A pause that begins within this many milliseconds after an incident belongs to it.
+    package static let reach = 1_500.0
 
-    /// A repair that ends within this time after an incident is shown in one picture with the incident, milliseconds.
-    /// A cluster that records its confirms keeps them for only a minute.
+    /// A repair that ends within this time after an incident is shown in one chart with the incident, milliseconds. A
+    /// cluster that records its confirms keeps them for only a minute.
     package static let repairSpan = 50_000.0
     /// The events of one repair are at most this far apart.
-    fileprivate static let repairLength = 20_000.0
+    fileprivate static let repairLength: Milliseconds = 20_000
 
     /// Whether a leader on a node was lost shortly before a time.
     fileprivate func isOfLeader(_ node: String, before time: Double) -> Bool {
@@ -72,7 +74,7 @@ extension ClusterLog {
         return periods(of: queue).contains { $0.state == .down && ($0.end?.at ?? .infinity) >= incident.earliest }
     }
 
-    /// The losses of the cluster, oldest first.
+    /// The incidents of the cluster, oldest first.
     package var incidents: [Incident] {
         var incidents: [Incident] = []
         var lastCause = -Double.infinity

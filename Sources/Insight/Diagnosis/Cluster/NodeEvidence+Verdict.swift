@@ -1,8 +1,8 @@
 import WarrenBasics
 import WarrenManagementModel
 
-/// The rules by which answers become states. No node is blamed for one late answer, for the console's own network, or on the
-/// word of a node that has no majority.
+/// The rules that turn answers into node states. A node is never blamed for one late answer, for a failure of the
+/// console's own network, or only on the report of a node that has no majority.
 extension NodeEvidence {
     /// A state that the evidence shows.
     struct Verdict {
@@ -15,16 +15,56 @@ extension NodeEvidence {
         var seenFrom: String?
     }
 
-    /// Of two answers that are closer than this, it is not known which one shows the earlier state.
-    private static let margin = 500.0
+    /// If two answers are closer together than this, it is not known which one shows the earlier state.
+    private static let margin: Milliseconds = 500
     /// How long a node that answers again may take to reach the others.
-    static let reconnectTime = 4_000.0
+    static let reconnectTime: Milliseconds = 4_000
     /// How long a node that has returned may take to join the others and to start its members.
-    private static let joinTime = 10_000.0
+    private static let joinTime: Milliseconds = 10_000
+    /// How long to wait for the next answer of a peer that has just found a node. It takes longer across a cut link.
+    private static let peerWait: (usual: Milliseconds, acrossCutLink: Milliseconds) = (2_000, 12_000)
+    /// How many reports must miss a node. Behind a load balancer, the next one may come from a peer that reaches it.
+    private static let minMisses = (ifGone: 1, ifSilent: 2, viaBalancer: 3, viaBalancerAcrossCutLink: 12)
+    /// A link counts as working for this long after it was last seen to work.
+    private static let linkLifetime: Milliseconds = 20_000
+    /// How long a node may refuse connections, without a report from a peer, before its state is unknown.
+    private static let refusalWait: (usual: Milliseconds, whileStalled: Milliseconds) = (5_000, 15_000)
+    /// A node was stopped on purpose if its members were seen stopped this soon after they ran and before it was
+    /// missed.
+    private static let cleanStop: (afterRunning: Milliseconds, beforeMiss: Milliseconds) = (6_000, 3_000)
+    /// How long to wait for a report of the members, which shows whether a missing node was stopped on purpose.
+    private static let memberReportWait: Milliseconds = 2_000
+    /// A node that was down must report a minority this much later to count as cut off, because it may just be
+    /// starting.
+    private static let minCutOffDelay: Milliseconds = 2_000
+    /// How long the members of a node must have been stopped for it to be degraded.
+    private static let degradedAfter: (ifRunning: Milliseconds, otherwise: Milliseconds) = (4_000, 1_500)
+    /// A node that returns counts as running after it has been found for this long, even without proof that it has its
+    /// data.
+    private static let dataProofWait: Milliseconds = 6_000
+    /// A link is cut if lists have shown it without traffic for this long.
+    private static let minIdleTime: Milliseconds = 4_000
+    /// A list that shows a link without traffic counts for this long.
+    private static let maxIdleAge: Milliseconds = 8_000
+    /// A lack of traffic counts only once both ends of a link have been in their states for this long.
+    private static let trafficSettleTime: Milliseconds = 15_000
+    /// A link is assumed to have been cut this long before a list first showed it without traffic.
+    private static let idleLead: Milliseconds = 5_000
+    /// A report that shows a cut link or a stalled list counts for this long.
+    private static let maxTroubleAge: Milliseconds = 15_000
+    /// With a cut link behind a load balancer, this many prompt lists are needed to show that lists no longer stall.
+    private static let minPromptListsViaBalancer = 8
+    /// This many of the latest reports are searched for one that came through a load balancer.
+    private static let recentReportCount = 12
     private static let outOfService = "reports that it is not in service"
 
-    /// Nil while the evidence is undecided. `old` is the node as it was last judged. `seenAt`: when its last known
-    /// state was last seen. `wasWell`: whether that state was running or draining.
+    /// The state that the evidence shows for a node; nil while the evidence is inconclusive.
+    ///
+    /// - Parameters:
+    ///   - old: The node as it was last judged.
+    ///   - seenAt: When its last known state was last seen.
+    ///   - wasWell: Whether that state was running or draining.
+    ///   - cluster: All nodes as they were last judged.
     func verdict(on old: ClusterNode, seenAt: Double, wasWell: Bool, in cluster: Cluster) -> Verdict? {
         let misses = sureMisses(of: old, in: cluster)
         return stray(old, misses) ?? failing(old, misses) ?? split(old) ?? missed(old, misses, seenAt: seenAt)
@@ -39,8 +79,9 @@ extension NodeEvidence {
         return ofKind.prefix { !($0.isOfMajority && $0.finds(name)) }.reversed()
     }
 
-    /// The reports in which a majority has missed a node since it was last found, oldest first; empty unless they are
-    /// enough. A node may be listed as not running while its members run, and the reverse, so each kind counts by itself.
+    /// The reports in which a majority has missed a node since it was last found, oldest first; empty if there are too
+    /// few. A node may be listed as not running while its members run, and vice versa, so lists and member reports
+    /// count separately.
     private func sureMisses(of node: ClusterNode, in cluster: Cluster) -> [Report] {
         let name = node.name
         guard reports.contains(where: { $0.misses(name) }) else { return [] }
@@ -60,17 +101,25 @@ extension NodeEvidence {
                 return []
             }
             // Another node has just found it, and its next answer is awaited.
+            let wait = isInCutLink ? Self.peerWait.acrossCutLink : Self.peerWait.usual
             let isAwaited = reports.contains { found in
-                found.isList == isList && found.isOfMajority && !found.observer.isEmpty && found.observer != name
-                    && found.finds(name)
-                    && last.from - found.from < (isInCutLink ? 12_000 : 2_000) && pulses[found.observer]?.fails != true
-                    && !misses.contains { $0.observer == found.observer || $0.observer.isEmpty }
+                let isFromPeer = !found.observer.isEmpty && found.observer != name
+                guard found.isList == isList, found.isOfMajority, isFromPeer, found.finds(name) else { return false }
+                guard last.from - found.from < wait, pulses[found.observer]?.fails != true else { return false }
+                let peerMayHaveMissedIt = misses.contains { $0.observer == found.observer || $0.observer.isEmpty }
+                return !peerMayHaveMissedIt
             }
             guard !isAwaited || pulses[name]?.fails == true else { return [] }
-            // Behind a load balancer, the next answers may come from nodes that reach it.
-            let isNamed = misses.contains { !$0.observer.isEmpty }
-            let needed = isNamed ? (last.reaches[name] == .gone ? 1 : 2) : isInCutLink ? 12 : 3
-            return misses.count >= needed || misses.contains(where: \.hasWaited) && !isInCutLink ? misses : []
+            let hasKnownObserver = misses.contains { !$0.observer.isEmpty }
+            let needed =
+                if hasKnownObserver {
+                    last.reaches[name] == .gone ? Self.minMisses.ifGone : Self.minMisses.ifSilent
+                } else {
+                    isInCutLink ? Self.minMisses.viaBalancerAcrossCutLink : Self.minMisses.viaBalancer
+                }
+            if misses.count >= needed { return misses }
+            let hasTimedOut = misses.contains(where: \.hasWaited) && !isInCutLink
+            return hasTimedOut ? misses : []
         }
         return sure.sorted { $0.from < $1.from }
     }
@@ -98,7 +147,7 @@ extension NodeEvidence {
         return named.count > 1 ? nil : named.first ?? ""
     }
 
-    // MARK: States, the first that applies
+    // MARK: States, in order of precedence
 
     private func stray(_ old: ClusterNode, _ misses: [Report]) -> Verdict? {
         guard let times = alone[old.name], names.count > 1, misses.last?.from ?? 0 <= times.upperBound,
@@ -113,17 +162,19 @@ extension NodeEvidence {
     private func failing(_ old: ClusterNode, _ misses: [Report]) -> Verdict? {
         guard let pulse = pulses[old.name], pulse.fails else { return nil }
         let since = pulse.since + (pulse.answer == .silent ? Self.margin : 0)
-        // Even a node without a majority can confirm what the console sees itself, if it has reached this one until then.
+        // Even a peer without a majority can confirm what the console sees, if it could reach this node until then.
         let lost = reports.reversed().filter { $0.reaches[old.name] != nil && $0.to >= pulse.since }
             .prefix { !$0.finds(old.name) }
             .last {
                 $0.reaches[old.name] == .gone
-                    && links[Pair($0.observer, old.name)]?.workedAt ?? 0 > pulse.since - 20_000
+                    && links[Pair($0.observer, old.name)]?.workedAt ?? 0 > pulse.since - Self.linkLifetime
             }
         let miss = misses.first { $0.to >= pulse.since } ?? (pulse.isConfirmed ? lost : nil)
         let isMissed = miss != nil
-        guard isMissed || pulse.isConfirmed && !reports.contains(where: { $0.from >= since && $0.finds(old.name) })
-        else { return nil }
+        if !isMissed {
+            guard pulse.isConfirmed else { return nil }
+            if reports.contains(where: { $0.from >= since && $0.finds(old.name) }) { return nil }
+        }
         var verdict = Verdict(
             state: .silent,
             since: max(pulse.since, pulse.isConfirmed && foundAt[old.name] ?? 0 < since ? 0 : miss?.from ?? 0),
@@ -132,12 +183,13 @@ extension NodeEvidence {
         let hasEnded = [.down, .stopped].contains(old.state) && old.seenFrom == nil
         guard pulse.answer == .refused || hasEnded else { return verdict }
         // A drained node refuses connections too.
-        guard isMissed || hasEnded || memberGoneAt > pulse.since && drained[old.name] == nil
-        else {
+        let isGoneUndrained = memberGoneAt > pulse.since && drained[old.name] == nil
+        guard isMissed || hasEnded || isGoneUndrained else {
             verdict.state = .unknown
             verdict.since = pulse.askedAt
             verdict.evidence = "refuses connections; no peer has reported whether it is down or in maintenance"
-            return pulse.askedAt - pulse.since > (reports.contains(where: \.hasWaited) ? 15_000 : 5_000) ? verdict : nil
+            let wait = reports.contains(where: \.hasWaited) ? Self.refusalWait.whileStalled : Self.refusalWait.usual
+            return pulse.askedAt - pulse.since > wait ? verdict : nil
         }
         guard let state = ended(old, misses) else { return nil }
         verdict.state = state
@@ -145,19 +197,20 @@ extension NodeEvidence {
         return verdict
     }
 
-    /// Whether a node that no longer runs was stopped on purpose; nil while the answer that tells is awaited.
+    /// Whether a node that no longer runs is `stopped` on purpose or `down`; nil while waiting for the answer that
+    /// decides it.
     private func ended(_ old: ClusterNode, _ misses: [Report]) -> NodeState? {
         if old.state == .stopped || old.state == .draining || drained[old.name] != nil { return .stopped }
         guard old.state == .running, let members = lastMembers(old.name), let first = misses.first,
             let last = misses.last
         else { return .down }
         // RabbitMQ has stopped before its Erlang VM, as in `rabbitmqctl stop_app` or a shutdown.
-        if let times = stopped[old.name], first.from - times.upperBound < 3_000,
-            times.lowerBound - (provenAt[old.name] ?? 0) < 6_000
+        if let times = stopped[old.name], first.from - times.upperBound < Self.cleanStop.beforeMiss,
+            times.lowerBound - (provenAt[old.name] ?? 0) < Self.cleanStop.afterRunning
         {
             return .stopped
         }
-        return members.from < first.from && last.from - members.from < 2_000 ? nil : .down
+        return members.from < first.from && last.from - members.from < Self.memberReportWait ? nil : .down
     }
 
     /// The smaller side of a split brain.
@@ -177,13 +230,15 @@ extension NodeEvidence {
         var verdict = Verdict(
             state: .cutOff, since: isLate ? first.to : first.from, seenAt: last.from, notBefore: foundAt[name],
             evidence: "answers this console, but not its peers")
-        if let own = minorityReports(of: name).last, own.to > first.from, pulses[name]?.fails != true,
-            // Its own report takes longer than those of the others. One from before a freeze or after it proves nothing.
-            old.state != .silent || own.from > seenAt
-                || minorityReports(of: name).contains(where: { $0.from > old.since ?? 0 && $0.to < last.from })
+        // A node's own report takes longer than those of its peers. One from before or after a freeze proves nothing.
+        func provesCutOff(_ own: Report) -> Bool {
+            if old.state != .silent || own.from > seenAt { return true }
+            return minorityReports(of: name).contains { $0.from > old.since ?? 0 && $0.to < last.from }
+        }
+        if let own = minorityReports(of: name).last, own.to > first.from, pulses[name]?.fails != true, provesCutOff(own)
         {
             if !hasAnswered(name, during: misses) { verdict.seenAt = min(last.from, own.from) }
-            return [.down, .stopped].contains(old.state) && own.from - seenAt < 2_000 ? nil : verdict
+            return [.down, .stopped].contains(old.state) && own.from - seenAt < Self.minCutOffDelay ? nil : verdict
         }
         verdict.seenFrom = soleObserver(of: misses) ?? (pulses[name] == nil ? "" : nil)
         let observer = verdict.seenFrom.map { $0.isEmpty ? "the nodes that were asked" : $0 } ?? "the other nodes"
@@ -196,8 +251,9 @@ extension NodeEvidence {
             verdict.evidence = "answers this console, but not \(observer)"
             return hasAnswered(name, during: misses) && !isJoining ? verdict : nil
         }
-        // A list that has waited does not tell for which of the missing nodes.
-        let isSilent = last.reaches[name] == .silent || last.hasWaited && ![.down, .stopped].contains(old.state)
+        // A stalled list does not say which of the missing nodes it waited for.
+        let mayHaveStalledList = last.hasWaited && ![.down, .stopped].contains(old.state)
+        let isSilent = last.reaches[name] == .silent || mayHaveStalledList
         guard let state = isSilent || old.state == .silent ? .silent : ended(old, misses)
         else { return nil }
         verdict.state = state
@@ -217,10 +273,10 @@ extension NodeEvidence {
 
     /// A node that reaches no majority, and one that only such nodes miss.
     private func outnumbered(_ old: ClusterNode, in cluster: Cluster) -> Verdict? {
-        let finding = minorityReports(of: old.name)
+        let sightings = minorityReports(of: old.name)
         // Behind a load balancer, a report may have come from any node that it finds.
-        let own = finding.filter { $0.observer.isEmpty ? showsOneSide($0) : $0.observer == old.name }
-        if own.isEmpty, !finding.isEmpty { return besideMinority(old, foundIn: finding) }
+        let own = sightings.filter { $0.observer.isEmpty ? showsOneSide($0) : $0.observer == old.name }
+        if own.isEmpty, !sightings.isEmpty { return besideMinority(old, foundIn: sightings) }
         guard let first = own.first, let last = own.last else {
             guard [.down, .stopped, .silent].contains(old.state), pulses[old.name] == nil,
                 let last = reports.last(where: { $0.misses(old.name) }),
@@ -233,8 +289,9 @@ extension NodeEvidence {
         let missed = cluster.nodes.filter { last.misses($0.name) }
         var verdict = Verdict(state: .cutOff, since: first.from, seenAt: last.from, notBefore: foundAt[old.name])
         let alive = missed.filter { peer in
-            [.running, .draining, .cutOff].contains(peer.state) && peer.since ?? 0 < last.from
-                && hasAnswered(peer.name, during: own) || old.state == .cutOff && foundAt[peer.name] ?? 0 > first.from
+            let wasUp = [.running, .draining, .cutOff].contains(peer.state) && peer.since ?? 0 < last.from
+            if wasUp, hasAnswered(peer.name, during: own) { return true }
+            return old.state == .cutOff && foundAt[peer.name] ?? 0 > first.from
         }
         if !alive.isEmpty {
             verdict.evidence = "answers this console, but cannot reach \(alive.map(\.name).listed)"
@@ -264,10 +321,10 @@ extension NodeEvidence {
         }
     }
 
-    /// A node that only another one without a majority finds. It may still reach the nodes that the other one misses.
-    /// Nil if that other node is not known, and if this one is asked too, because its own answer will tell.
-    private func besideMinority(_ old: ClusterNode, foundIn finding: [Report]) -> Verdict? {
-        guard let first = finding.first, let last = finding.last, finding.count > 1 || last.hasWaited,
+    /// A node that is found only by a peer without a majority. It may still reach the nodes that the peer misses. Nil
+    /// if the peer is not known, or if this node is polled too, because then its own answer will decide.
+    private func besideMinority(_ old: ClusterNode, foundIn sightings: [Report]) -> Verdict? {
+        guard let first = sightings.first, let last = sightings.last, sightings.count > 1 || last.hasWaited,
             !last.observer.isEmpty, !reports.contains(where: { $0.observer == old.name })
         else { return nil }
         return Verdict(
@@ -293,18 +350,23 @@ extension NodeEvidence {
                 : nil
         }
         if let times = stopped[name], time - times.upperBound < Self.joinTime || old.state == .degraded {
-            return times.upperBound - times.lowerBound > (old.state == .running ? 4_000 : 1_500)
+            let wait = old.state == .running ? Self.degradedAfter.ifRunning : Self.degradedAfter.otherwise
+            return times.upperBound - times.lowerBound > wait
                 ? Verdict(
                     state: .degraded, since: times.lowerBound, seenAt: times.upperBound, notBefore: provenAt[name],
                     evidence: "is connected, but its quorum queue members are not running") : nil
         }
         if !wasWell {
-            // The others list an emptied node as running, so one that returns must show that it has its data.
             guard let found, found.to > seenAt,
-                found.isOfMajority || ![.cutOff, .minority, .unknown].contains(old.state),
-                provenAt[name].map({ $0 >= seenAt }) != false
-                    || reports.contains(where: { $0.finds(name) && $0.from > seenAt && found.from - $0.from > 6_000 })
+                found.isOfMajority || ![.cutOff, .minority, .unknown].contains(old.state)
             else { return nil }
+            // Peers list a node that was wiped as running, so one that returns must show that it has its data.
+            if let provenAt = provenAt[name], provenAt < seenAt {
+                let hasWaitedForProof = reports.contains {
+                    $0.finds(name) && $0.from > seenAt && found.from - $0.from > Self.dataProofWait
+                }
+                guard hasWaitedForProof else { return nil }
+            }
             // A peer whose members are still starting gives no majority yet.
             let working = found.reaches.values.count { $0 == .up }
             if old.state == .minority, working * 2 <= found.reaches.count { return nil }
@@ -336,10 +398,11 @@ extension NodeEvidence {
         let misses = reports.filter { $0.isOfMajority && $0.hasMiss }
         for (node, other) in running.flatMap({ node in running.map { (node, $0) } }) where node.name != other.name {
             let pair = Pair(node.name, other.name)
-            if let idle = links[pair]?.idle, idle.upperBound - idle.lowerBound > 4_000, now - idle.upperBound < 8_000,
-                idle.upperBound - max(node.since ?? 0, other.since ?? 0) > 15_000
+            if let idle = links[pair]?.idle, idle.upperBound - idle.lowerBound > Self.minIdleTime,
+                now - idle.upperBound < Self.maxIdleAge,
+                idle.upperBound - max(node.since ?? 0, other.since ?? 0) > Self.trafficSettleTime
             {
-                cut[pair] = cut[pair] ?? (idle.lowerBound - 5_000, idle.upperBound - Self.trafficAge)
+                cut[pair] = cut[pair] ?? (idle.lowerBound - Self.idleLead, idle.upperBound - Self.trafficAge)
             }
             let isKnown = cluster.cutLinks.contains { $0.between == [pair.one, pair.other] }
             for isList in [false, true] where !misses.isEmpty {
@@ -349,7 +412,9 @@ extension NodeEvidence {
                     let own = misses.filter {
                         $0.isList == isList && $0.observer == observer && $0.misses(node.name) && $0.from > after
                     }
-                    guard let first = own.first, let last = own.last, now - last.to < 15_000 else { return nil }
+                    guard let first = own.first, let last = own.last, now - last.to < Self.maxTroubleAge else {
+                        return nil
+                    }
                     let isFound = reports.contains {
                         $0.isList == isList && $0.isOfMajority && $0.finds(node.name)
                             && $0.from > first.from + Self.margin
@@ -373,7 +438,8 @@ extension NodeEvidence {
 
     /// Whether the answers show a working link now.
     func isConfirmed(_ pair: Pair, at now: Double) -> Bool {
-        guard let link = links[pair], let workedAt = link.workedAt, link.idle == nil, now - workedAt < 20_000 else {
+        guard let link = links[pair], let workedAt = link.workedAt, link.idle == nil, now - workedAt < Self.linkLifetime
+        else {
             return false
         }
         return !reports.contains { $0.from > workedAt && $0.misses(pair.one) != $0.misses(pair.other) }
@@ -382,14 +448,15 @@ extension NodeEvidence {
     /// Whether a node is silent, and the others have not given up on it yet. That takes them a minute.
     func hasHangingLists(_ cluster: Cluster, at now: Double) -> Bool {
         let isWaiting = reports.contains { report in
-            guard report.hasWaited || report.reaches.values.contains(.silent), now - report.to < 15_000 else {
+            guard report.hasWaited || report.reaches.values.contains(.silent), now - report.to < Self.maxTroubleAge
+            else {
                 return false
             }
             // Behind a load balancer, a fast answer may come from a node that reaches all.
             let later = reports.count {
                 $0.observer == report.observer && $0.isList && !$0.hasWaited && $0.from > report.from
             }
-            return later < (report.observer.isEmpty && !cluster.cutLinks.isEmpty ? 8 : 1)
+            return later < (report.observer.isEmpty && !cluster.cutLinks.isEmpty ? Self.minPromptListsViaBalancer : 1)
         }
         let isExplained = !cluster.cutLinks.isEmpty || cluster.nodes.contains { $0.state != .running }
         if isWaiting, isExplained || reports.contains(where: \.hasWaited) { return true }
@@ -400,16 +467,17 @@ extension NodeEvidence {
 
     /// Whether the answers of a node with another view of the cluster take turns with those of the others.
     func isDivided(_ cluster: Cluster) -> Bool {
-        reports.suffix(12).contains { $0.observer.isEmpty }
+        reports.suffix(Self.recentReportCount).contains { $0.observer.isEmpty }
             && cluster.nodes.contains { [.cutOff, .stray].contains($0.state) && $0.seenFrom == nil }
     }
 
-    /// What a node has answered itself.
+    /// What a node has reported directly.
     func contact(_ name: String) -> Cluster.Contact {
         var contact = Cluster.Contact(heartbeat: pulses[name]?.answer, replyTime: pulses[name]?.replyTime ?? 0)
         guard pulses[name]?.fails != true else { return contact }
         for report in reports where report.observer == name {
-            for other in report.reaches.keys where other != name && (report.misses(other) || report.finds(other)) {
+            for other in report.reaches.keys where other != name {
+                guard report.misses(other) || report.finds(other) else { continue }
                 contact.reaches[other] = report.finds(other)
             }
         }

@@ -1,7 +1,7 @@
 import WarrenManagementModel
 
-/// What the nodes have lately answered of themselves and of each other. ``verdict(on:at:)`` draws the conclusions. Times are
-/// milliseconds of the monitor.
+/// What the nodes have recently reported about themselves and each other. ``verdict(on:seenAt:wasWell:in:)`` draws the
+/// conclusions. Times are milliseconds on the monitor's clock.
 struct NodeEvidence: Sendable {
     /// The heartbeats of one node since their answer last changed.
     struct Pulse: Sendable {
@@ -11,7 +11,7 @@ struct NodeEvidence: Sendable {
         var answeredAt: Double?
         var askedAt: Double
         var replyTime: Double
-        /// Whether it has failed twice, and another node has answered in between: then it is not the console's network.
+        /// Whether it has failed twice while another node answered in between, which rules out the console's network.
         var isConfirmed = false
 
         var fails: Bool { answer == .refused || answer == .silent }
@@ -44,7 +44,9 @@ struct NodeEvidence: Sendable {
         func misses(_ name: String) -> Bool { reaches[name]?.isMiss == true }
         /// RabbitMQ 3.13.7 waits 5 s, and then lists the silent node as running. Later releases wait 10 s, and name it.
         func finds(_ name: String) -> Bool {
-            reaches[name]?.isMiss == false && !(isList && hasWaited && (to - from < 9_000 || !hasMiss))
+            guard reaches[name]?.isMiss == false else { return false }
+            guard isList, hasWaited else { return true }
+            return to - from >= NodeEvidence.minWaitToNameSilentNode && hasMiss
         }
 
         var hasMiss: Bool { reaches.values.contains(where: \.isMiss) }
@@ -61,15 +63,32 @@ struct NodeEvidence: Sendable {
         static func < (left: Pair, right: Pair) -> Bool { (left.one, left.other) < (right.one, right.other) }
     }
 
-    static let waitTime = 3_500.0
+    /// An answer that takes longer than this has waited for a silent node.
+    static let waitTime: Milliseconds = 3_500
+    /// Only a list that has waited this long comes from a release that marks the silent node as not running.
+    private static let minWaitToNameSilentNode: Milliseconds = 9_000
     /// How long a report is kept. RabbitMQ 4.2.5 takes 24 s for one in which two members are silent.
-    private static let reportLifetime = 30_000.0
+    private static let reportLifetime: Milliseconds = 30_000
     /// The rate of a link compares two samples, which are 5 s apart and up to 5 s old.
-    static let trafficAge = 10_000.0
+    static let trafficAge: Milliseconds = 10_000
     /// A node that has answered a heartbeat within this time is alive. It gets one every second.
-    private static let pulseAge = 1_500.0
+    private static let pulseAge: Milliseconds = 1_500
+    /// How long the result of a heartbeat is kept.
+    private static let pulseLifetime: Milliseconds = 10_000
+    /// A node that takes this long to answer a heartbeat may have been frozen in the meantime.
+    private static let slowReplyTime: Milliseconds = 2_000
+    /// Heartbeats must fail for this long to confirm that a node is unreachable.
+    private static let minFailureTime: Milliseconds = 1_000
     /// After this time without an answer, the console's own network may have been down.
-    private static let maxBreak = 4_000.0
+    private static let maxBreak: Milliseconds = 4_000
+    /// A node that has listed only itself for this long, with no sign of the others, is taken to be the whole cluster.
+    private static let maxStrayTime: Milliseconds = 600_000
+    /// A stray node behind a load balancer would have answered at least one of this many lists.
+    private static let listsUntilStrayIsGone = 20
+    /// How many reports of each kind are kept per observer. A load balancer counts as one observer, so it needs more.
+    private static let keptReports = (ofNode: 8, viaBalancer: 24)
+    /// A report that came through a load balancer is a change only if it differs from this many earlier ones.
+    private static let comparedReportsViaBalancer = 6
 
     /// The nodes of the last list, or else the members of quorum queues.
     private(set) var names: Set<String> = []
@@ -113,10 +132,9 @@ struct NodeEvidence: Sendable {
         case .list(let listed, let drained, let statistics):
             if isStray(listed, known: known), let name = listed.keys.first {
                 if alone[name] == nil { changedAt = signal.to }
-                alone[name] =
-                    min(
-                        alone[name]?.lowerBound ?? .infinity, signal.from)...max(
-                        alone[name]?.upperBound ?? 0, signal.from)
+                let first = min(alone[name]?.lowerBound ?? .infinity, signal.from)
+                let last = max(alone[name]?.upperBound ?? 0, signal.from)
+                alone[name] = first...last
             } else {
                 record(listed, drained: drained, statistics, signal)
             }
@@ -131,12 +149,15 @@ struct NodeEvidence: Sendable {
         guard listed.count == 1, let name = listed.keys.first, names.count > 1, names.contains(name) else {
             return false
         }
-        // In the end it is the cluster, if no other node is heard of.
-        if let times = alone[name], times.upperBound - max(times.lowerBound, foundAt.values.max() ?? 0) > 600_000 {
+        if let times = alone[name],
+            times.upperBound - max(times.lowerBound, foundAt.values.max() ?? 0) > Self.maxStrayTime
+        {
             return false
         }
         // A node that has run all the time is what is left of the cluster, unless another one serves too.
-        return known.nodes.contains { $0.name == name ? ![.running, .minority].contains($0.state) : $0.isServing }
+        return known.nodes.contains { node in
+            node.name == name ? ![.running, .minority].contains(node.state) : node.isServing
+        }
     }
 
     /// Drops the answers of a node, because they may have come from another one.
@@ -146,7 +167,7 @@ struct NodeEvidence: Sendable {
         links = links.filter { $0.key.one != name && $0.key.other != name }
     }
 
-    /// Drops what says something about the present, after a time in which nothing was heard.
+    /// Drops the evidence about the current state, after a period in which nothing was heard.
     mutating func forgetPresent() {
         pulses = [:]
         reports = []
@@ -157,7 +178,7 @@ struct NodeEvidence: Sendable {
 
     mutating func expire(at now: Double) {
         reports.removeAll { now - $0.to > Self.reportLifetime }
-        pulses = pulses.filter { now - $0.value.askedAt < 10_000 }
+        pulses = pulses.filter { now - $0.value.askedAt < Self.pulseLifetime }
     }
 
     private mutating func record(_ answer: Heartbeat, _ signal: NodeSignal) {
@@ -171,8 +192,9 @@ struct NodeEvidence: Sendable {
         if let old, old.answer == answer {
             // Failures count only from a time at which the console's network is known to have worked.
             let wasConnected = heardAt > old.since && heardSince <= signal.from
-            if pulse.fails ? wasConnected : pulse.replyTime < 2_000 { pulse.since = old.since }
-            pulse.isConfirmed = pulse.fails && signal.from - pulse.since >= 1_000
+            let continues = pulse.fails ? wasConnected : pulse.replyTime < Self.slowReplyTime
+            if continues { pulse.since = old.since }
+            pulse.isConfirmed = pulse.fails && signal.from - pulse.since >= Self.minFailureTime
         } else if old != nil || answer != .answers || reports.last?.misses(signal.node) == true {
             changedAt = signal.to
         }
@@ -196,10 +218,10 @@ struct NodeEvidence: Sendable {
         if report.isOfMajority {
             self.drained = Dictionary(drained.map { ($0, self.drained[$0] ?? signal.to) }) { $1 }
         }
-        // Behind a load balancer it would have answered by now.
         alone = alone.filter { name, times in
             names.contains(name)
-                && reports.count { $0.isList && $0.observer.isEmpty && $0.from > times.upperBound } < 20
+                && reports.count { $0.isList && $0.observer.isEmpty && $0.from > times.upperBound }
+                    < Self.listsUntilStrayIsGone
         }
         guard let statistics else { return }
         partitions = statistics.partitions
@@ -211,7 +233,8 @@ struct NodeEvidence: Sendable {
                 if flows && back {
                     links[pair] = (max(links[pair]?.workedAt ?? -.infinity, signal.from - Self.trafficAge), nil)
                 } else if !flows, !back, peers.values.contains(true), traffic[peer]?.values.contains(true) == true {
-                    // Raft's heartbeats never let a link rest. Without traffic on another one, a node's figures are old.
+                    // Raft's heartbeats keep every link busy. If a node shows no traffic on any link, its figures are
+                    // just stale.
                     links[pair] = (links[pair]?.workedAt, (links[pair]?.idle?.lowerBound ?? signal.from)...signal.from)
                 }
             }
@@ -245,14 +268,15 @@ struct NodeEvidence: Sendable {
             standing: standing(of: reaches, isList: isList, at: signal.from))
         let earlier = reports.indices.filter { reports[$0].observer == report.observer && reports[$0].isList == isList }
         // Behind a load balancer different answers may take turns, and the queues may have different members.
-        let compared = earlier.suffix(report.observer.isEmpty ? 6 : 1).map { reports[$0] }
+        let compared = earlier.suffix(report.observer.isEmpty ? Self.comparedReportsViaBalancer : 1).map { reports[$0] }
         func agrees(_ other: Report) -> Bool {
             other.hasWaited == report.hasWaited && reaches.allSatisfy { other.reaches[$0.key] ?? $0.value == $0.value }
         }
         if !compared.contains(where: agrees), !compared.isEmpty || !reaches.values.allSatisfy({ $0 == .up }) {
             changedAt = signal.to
         }
-        if earlier.count >= (report.observer.isEmpty ? 24 : 8) { reports.remove(at: earlier[0]) }
+        let maxKept = report.observer.isEmpty ? Self.keptReports.viaBalancer : Self.keptReports.ofNode
+        if earlier.count >= maxKept { reports.remove(at: earlier[0]) }
         reports.insert(report, at: reports.lastIndex { $0.from <= report.from }.map { $0 + 1 } ?? 0)
         for (name, reach) in reaches {
             if !isList || name == report.observer { provenAt[name] = provenAt[name] ?? -.infinity }
@@ -282,7 +306,7 @@ extension NodeSignal {
     var isAnswered: Bool {
         switch answer {
         case .heartbeat(.refused), .heartbeat(.silent): false
-        // A load balancer answers so when it has no node left.
+        // A load balancer gives this answer when it has no node left.
         case .heartbeat(.outOfService): !node.isEmpty
         case .heartbeat(.answers), .members, .list: true
         }

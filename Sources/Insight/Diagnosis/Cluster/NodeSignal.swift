@@ -1,6 +1,6 @@
 package import WarrenManagementModel
 
-/// One answer of one node about its cluster. Times are milliseconds of the monitor.
+/// One answer of one node about its cluster. Times are milliseconds on the monitor's clock.
 package struct NodeSignal: Hashable, Sendable, Codable {
     /// How the answering node finds a node.
     package enum Reach: String, Hashable, Sendable, Codable {
@@ -14,7 +14,7 @@ package struct NodeSignal: Hashable, Sendable, Codable {
         case gone
     }
 
-    /// What a list of nodes has only with its statistics. Each node reports these about itself.
+    /// The parts of a list of nodes that come only with statistics. Each node reports them about itself.
     package struct Statistics: Hashable, Sendable, Codable {
         /// The nodes from which each one has stayed apart since a partition. Only Mnesia does that.
         var partitions: [String: [String]] = [:]

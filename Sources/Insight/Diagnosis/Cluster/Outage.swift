@@ -37,13 +37,17 @@ package enum Outage: Hashable, Sendable {
 extension ClusterLog.Queue {
     /// The time before the incident in which the usual pause is measured, milliseconds.
     private static let baselineSpan = 5_000.0
-    /// Of the demo's pauses only the last so many count, because it publishes more often shortly before a fault.
+    /// Only this many of the demo's most recent pauses count, because it publishes more often shortly before a fault.
     private static let demoPauses = 100
     /// A pause that begins more than this after the incident has another cause, milliseconds.
     private static let reach = Incident.reach
+    /// A pause is an outage if it is this many times as long as the longest usual one. This allows for random
+    /// variation.
+    private static let pauseMargin = 1.25
 
-    /// The outage that an incident caused. `floor`: confirms before this time are ignored, because they belong to the
-    /// previous incident.
+    /// The outage that an incident caused. Times are milliseconds.
+    ///
+    /// Confirms before `floor` are ignored, because they belong to the previous incident.
     package func outage(of incident: Incident, now: Double, notBefore floor: Double = -.infinity, isDemo: Bool)
         -> Outage
     {
@@ -75,8 +79,9 @@ extension ClusterLog.Queue {
                 }
             }
         }
-        // Allow 25 % for random variation, and one bucket for the precision of the times.
-        let threshold = (before.suffix(isDemo ? Self.demoPauses : .max).max() ?? 0) * 1.25 + ConfirmTrack.width
+        let usualPause = before.suffix(isDemo ? Self.demoPauses : .max).max() ?? 0
+        // Add one bucket for the precision of the times.
+        let threshold = usualPause * Self.pauseMargin + ConfirmTrack.width
         if let last = confirms.last, last < incident.at + Self.reach {
             if let recoveredAt, recoveredAt - last > threshold { return .ended(from: last, to: recoveredAt) }
             if recoveredAt == nil, now - last > threshold + ConfirmTrack.width { return .lasting(from: last, to: now) }

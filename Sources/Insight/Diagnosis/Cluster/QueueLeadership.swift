@@ -2,6 +2,9 @@ package import WarrenManagementModel
 
 /// The leader of a queue and the state of its members at one moment.
 package struct QueueLeadership: Hashable, Sendable, Codable {
+    /// A member has caught up if it is at most this many log entries behind. Under load, every follower lags a little.
+    private static let maxLagEntries = 1_000
+
     package var id: QueueID
     /// "classic", "quorum" or "mirrored".
     package var type: QueueType
@@ -30,7 +33,7 @@ package struct QueueLeadership: Hashable, Sendable, Codable {
         apply(replicas)
     }
 
-    /// Takes what the members report of themselves; nothing if there are no reports.
+    /// Applies what the members report about themselves, if there are any reports.
     mutating func apply(_ replicas: [ReplicaStatus]) {
         self.replicas = replicas
         if !replicas.isEmpty {
@@ -58,9 +61,9 @@ package struct QueueLeadership: Hashable, Sendable, Codable {
     /// Whether it works only while most of its members are up.
     var needsMajority: Bool { type.needsMajority }
 
-    /// The members that run, vote and have the leader's log. Under load every follower is a little behind.
+    /// The members that are running, are voters and have the leader's log.
     package var caughtUp: [String] {
-        let lagging = lag.filter { $0.entries > 1_000 }.map(\.node)
+        let lagging = lag.filter { $0.entries > Self.maxLagEntries }.map(\.node)
         return online.filter { node in
             !lagging.contains(node) && replicas.first { $0.node == node }?.membership ?? "voter" == "voter"
         }
@@ -84,6 +87,7 @@ extension QueueInfo {
 extension Int {
     package func saturating(minus other: Int) -> Int {
         let (result, overflows) = subtractingReportingOverflow(other)
-        return overflows ? (other > 0 ? .min : .max) : result
+        guard overflows else { return result }
+        return other > 0 ? .min : .max
     }
 }

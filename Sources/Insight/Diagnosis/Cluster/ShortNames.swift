@@ -18,7 +18,7 @@ package struct ShortNames: Hashable, Sendable {
     /// The longest first, because one name may be the beginning of another.
     private let names: [Name]
 
-    /// A single node is called by its host, without the domain.
+    /// A single node is named after its host, without the domain.
     package init(_ names: [String]) {
         let distinct = Array(Set(names))
         let short = distinct.count == 1 ? distinct.map(Self.host) : Self.differences(of: distinct)
@@ -48,7 +48,7 @@ package struct ShortNames: Hashable, Sendable {
         let shared = (1..<fewest - start).prefix { place in
             split.allSatisfy { $0[$0.count - place] == first[first.count - place] }
         }.count
-        // A bare number is no name, so it keeps the words before it, up to the beginning of the host.
+        // A bare number is not a name, so keep the words before it, back to the beginning of the host.
         while start > 0, first[start - 1].last != "@", split.contains(where: { $0[start].first?.isLetter != true }) {
             start -= 1
         }

@@ -19,15 +19,16 @@ package struct StillSafe: Sendable {
     /// Queues with a member that the last list has as offline, although its node runs.
     private var withOfflineMember: [String] = []
     private let cluster: Cluster
-    /// Whether it is known of every queue of the broker where it is stored.
+    /// Whether the location of every queue on the broker is known.
     private var hasAllQueues: Bool
 
     /// Whether the nodes that serve are a majority.
     package var hasMajority: Bool { up * 2 > total }
-    /// Whether it promises anything: the nodes are known, are a majority and reach each other, and no queue has lost its majority.
+    /// Whether the cluster is known to be safe: the nodes are known, form a majority and reach each other, and no queue
+    /// has lost its majority.
     package var isSafe: Bool { total > 1 && hasMajority && !hasUnknownNodes && doubt == nil && inMinority.isEmpty }
 
-    /// Evaluates the present of a log.
+    /// Evaluates the current state of a log.
     ///
     /// - Parameters:
     ///   - listed: The queues of the last list. For those that are watched, the log is newer.
@@ -89,7 +90,7 @@ package struct StillSafe: Sendable {
         return !cluster.nodes.allSatisfy { $0.isServing || $0.isAway }
     }
 
-    /// Why counting nodes proves nothing; nil if it does.
+    /// Why counting the nodes is not enough to call the cluster safe; nil if it is enough.
     private var doubt: String? {
         let serving = cluster.nodes.filter(\.isServing).map(\.name)
         if cluster.isSplit { return "Split brain: restarting a side loses the messages that only it has." }

@@ -17,7 +17,7 @@ enum DeadLetterFate: Hashable, Sendable {
     /// What the queue does with such a message.
     var verb: String { isLost ? "drops" : "dead-letters" }
 
-    /// Whether a dead-letter exchange is set, and does not work.
+    /// Whether a dead-letter exchange is configured but does not work.
     var isBroken: Bool { isLost && self != .noExchange }
 
     /// The exchange, as an object of a problem in this virtual host.
@@ -91,13 +91,18 @@ struct Forecast: Hashable, Sendable {
 }
 
 extension Double {
+    /// Ages are capped at this many seconds, so that converting them to a `Duration` cannot overflow.
+    private static let maxAgeSeconds = 1e9
+    /// Rates below this are shown per minute.
+    private static let minRatePerSecond = 0.1
+
     /// These seconds in whole units: "45s", "12m".
-    var asAge: String { Figures.wholeAge(.seconds(Swift.max(0, Swift.min(1e9, self + 0.5)))) }
+    var asAge: String { Figures.wholeAge(.seconds(Swift.max(0, Swift.min(Self.maxAgeSeconds, self + 0.5)))) }
 
     /// These seconds as the period of a rate: "3m average".
     var asAverage: String { "\(asAge) average" }
 
-    /// This growth per second as the whole messages in a minute, without a unit: "+30", "-1.2k", "0".
+    /// This growth per second, formatted as whole messages per minute without a unit: "+30", "-1.2k", "0".
     package var asGrowth: String {
         let count = Int(Swift.min(abs(self) * Backlog.period, Double(QueueCounts.maxCount)).rounded())
         guard count > 0 else { return "0" }
@@ -109,7 +114,8 @@ extension Double {
 
     /// This rate with its unit: "2.5/s", or "3/min" if that would be less than 0.1.
     var perSecond: String {
-        self > 0 && self < 0.1 ? "\(Figures.rate(Swift.max(0.1, self * 60)))/min" : "\(Figures.rate(self))/s"
+        guard self > 0, self < Self.minRatePerSecond else { return "\(Figures.rate(self))/s" }
+        return "\(Figures.rate(Swift.max(0.1, self * 60)))/min"
     }
 }
 

@@ -3,11 +3,11 @@ import WarrenTopology
 
 /// What the rules see: the observations at one moment, and what follows from them. Each conclusion is drawn at most once.
 final class Facts {
-    /// The figures of one answer are up to this many intervals of the statistics apart. RabbitMQ's are 3 to 10 s old.
+    /// The figures in one response can be this many statistics intervals apart. RabbitMQ's are 3 to 10 s old.
     private static let lagIntervals = 2.0
-    /// The same for a broker whose figures are current.
+    /// The lag that is assumed for a broker whose figures are always current.
     private static let minLag: Seconds = 1
-    /// A counter has stopped once so many events that its rate promises have not come.
+    /// A counter has stopped once it has missed this many of the events that its rate predicts.
     private static let eventsUntilStopped = 3.0
     /// A problem ends once it has been absent for this long, so that one odd sample does not end it.
     private static let clearingTime: Seconds = 15
@@ -18,7 +18,7 @@ final class Facts {
     let periods: Periods
     let now: Seconds
     let wallClock: Seconds
-    /// The general symptoms as they were found before.
+    /// The general symptoms that earlier evaluations found.
     let symptoms: SymptomMemory
     /// See ``Diagnosis/findsCauses``.
     let findsCauses: Bool
@@ -45,7 +45,7 @@ final class Facts {
     /// The shortest time over which two figures of different moments can be compared: one lag at each end.
     var comparableTime: Seconds { 2 * lag }
 
-    /// A time that is given for the default patience, at the patience in use.
+    /// Scales a time that was chosen for the default patience to the patience in use.
     func scaled(_ time: Seconds) -> Seconds { time * patience / Diagnosis.defaultPatience }
 
     /// For how long a connection has been open; nil if the broker does not say.
@@ -73,7 +73,7 @@ final class Facts {
     /// For how long no node has left or joined. A node takes its clients' share of each counter with it, so the counters of a
     /// queue do not add up across such an event.
     var stableFor: Seconds {
-        observed.nodesChangedAt.map { max(0, now - $0 - Timeline<Sample>.cacheAge) } ?? .infinity
+        observed.nodesChangedAt.map { max(0, now - $0 - Timeline<StatsSample>.cacheAge) } ?? .infinity
     }
 
     /// For how long the broker has been read.
@@ -81,14 +81,14 @@ final class Facts {
 
     lazy var troubled = Set(open.values.filter { $0.severity > .info }.flatMap(\.objects))
 
-    /// The queues of a leak, which is one problem that none of them can tell more about.
+    /// The queues that belong to a leak. Reading them one by one would add nothing to that problem.
     lazy var leaked = Set(open.values.filter { $0.kind == .queueLeak }.flatMap(\.objects))
 
     /// Whether a list was read, and its last reading did not fail.
     func has(_ source: Source) -> Bool { observed.readAt[source] != nil && observed.failures[source] == nil }
 
-    /// Whether the first lists that a rule needs have arrived. What a queue is for depends on its bindings and its
-    /// consumers, so that without them a dead-letter queue would seem to be abandoned.
+    /// Whether every list that a rule needs has arrived at least once. A queue's role depends on its bindings and
+    /// consumers. Without those lists, a dead-letter queue would look abandoned.
     func canApply(_ kind: Problem.Kind) -> Bool {
         guard findsCauses || kind.rule.layer != .cause else { return false }
         guard !kind.isOfCluster, kind != .queueDown else { return true }
@@ -116,7 +116,7 @@ final class Facts {
         return record.history.rows.count > 1 || record.history.last?.total ?? 0 > 0
     }
 
-    /// Whether a list may still come that tells what a queue without consumers is for.
+    /// Whether a list that is needed to determine the role of a queue without consumers has yet to arrive.
     private lazy var awaitsRouting = [Source.policies, .exchanges, .bindings].contains {
         observed.readAt[$0] == nil && observed.failures[$0] == nil
     }
@@ -139,7 +139,7 @@ final class Facts {
     lazy var deadLetterPolicies = PolicyIndex(
         observed.policies.filter { $0.definition["dead-letter-exchange"] != nil }, on: observed.capabilities)
 
-    lazy var suspects = Request.suspects(self)
+    lazy var suspects = DetailRequest.suspects(self)
 
     lazy var doubts = Doubt.all(self)
 
@@ -153,7 +153,7 @@ final class Facts {
 
     // MARK: Clients
 
-    lazy var clientQuestions = Request.aboutClients(self)
+    lazy var clientQuestions = DetailRequest.aboutClients(self)
 
     /// The channels of a virtual host, by name.
     func channels(in vhost: String) -> [Observations.Tracked<ChannelInfo>] {
@@ -214,14 +214,15 @@ final class Facts {
         return client
     }
 
-    /// The rate at which a counter has been rising, if it still does and has risen by more than `slack` of that time.
+    /// The rate per second of a counter that is still rising, and the shortest window in which it rose by more than
+    /// `slack(window)`; nil if there is no such window.
     func steadyRate(of counter: Timeline<Int>, slack: (Seconds) -> Int = { _ in 0 }) -> (rate: Double, window: Seconds)?
     {
-        // A diagnosis that has just begun has less than the shortest period.
+        // A diagnosis that has just started has less history than the shortest period.
         let short = counter.span >= lag && counter.span < periods.recent ? [counter.span] : []
         for window in short + periods.all {
             guard counter.rises(over: window), counter.change(over: window) > slack(window) else { continue }
-            // A loss that has ended is still in the long periods, where the jitter of the figures may pass for a rise.
+            // The long periods still include a loss that has ended, and jitter there can look like a continued rise.
             let half = window / 2
             guard window < periods.trend || counter.change(over: half) > slack(half) / 2 else { continue }
             let rate = counter.rate(over: window)

@@ -1,7 +1,7 @@
 import WarrenManagementModel
 
 /// How long a queue's or a channel's consumers keep their messages.
-extension Timeline<Sample> {
+extension Timeline<StatsSample> {
     /// For how long a message has been held while none was acknowledged.
     ///
     /// Of n unacknowledged messages, the oldest is at least as old as the n-th last delivery. So a consumer that rejects
@@ -37,6 +37,7 @@ extension QueueFacts {
                 consumer.info.channelDetails?.name.flatMap { facts.observed.channels[$0]?.info.consumerCount } == 1
             let own = isAlone ? consumer.channel?.stalledFor ?? 0 : 0
             let seconds = max(ofChannel == 0 ? 0 : ofAll, min(own, history.duration { $0.unacked > 0 } + facts.lag))
+            // The consumer cannot hold more than its channel, its queue or its prefetch allows.
             let held = min(ofChannel ?? .max, latest.unacked, consumer.prefetch ?? .max)
             return seconds > 0 ? Stall(consumer: consumer, held: held, seconds: seconds) : nil
         }.sorted { $0.seconds > $1.seconds }
@@ -59,7 +60,7 @@ extension QueueFacts {
         return links + devices
     }
 
-    /// For how long a figure has stood still. If it has done so since it was first seen, the queue's own past counts too.
+    /// For how long a figure has been unchanged. If it has never changed, the result is at least `past`.
     func quietTime<Value>(of figure: Timeline<Value>, or past: Seconds) -> Seconds {
         figure.rows.count == 1 && figure.span >= facts.lag ? max(figure.span, past) : figure.unchangedFor
     }

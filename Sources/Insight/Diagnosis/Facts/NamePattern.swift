@@ -44,7 +44,7 @@ struct NamePattern {
 extension UInt8 {
     fileprivate var isDigit: Bool { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(self) }
 
-    /// Whether it is a character of ASCII other than a letter or a digit.
+    /// Whether this is an ASCII character other than a letter or a digit.
     fileprivate var isSeparator: Bool { self < 0x80 && !isDigit && !isLetter }
 
     private var isLetter: Bool {

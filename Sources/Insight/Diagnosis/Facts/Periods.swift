@@ -1,13 +1,13 @@
 /// The lengths of time over which the rules look at a figure. They scale with the patience, and the comments give their
 /// values for the default patience of a minute.
 struct Periods {
-    /// 30 s: the shortest time in which several samples of the broker show that something goes on.
+    /// 30 s: the shortest time that covers several of the broker's samples.
     let recent: Seconds
     /// 2 min: long enough to tell a trend from a burst.
     let trend: Seconds
     /// 4 min: for slow trends, and for events that are still worth mentioning.
     let long: Seconds
-    /// 9 min: as much as the ten minutes of samples that RabbitMQ keeps are sure to cover.
+    /// 9 min: the time that RabbitMQ's ten minutes of samples are sure to cover.
     let history: Seconds
     /// All periods and the patience itself, the shortest first.
     let all: [Seconds]
@@ -28,7 +28,7 @@ struct Periods {
 enum Habit {
     /// A job may take this many times as long as the longest earlier one, because the times of jobs vary widely.
     static let jobMargin = 3.0
-    /// A client that comes regularly may stay away for this many of its usual pauses, so that it can miss one turn.
+    /// A client that connects regularly may be absent for this many of its usual pauses, so that it can skip one run.
     static let pauseMargin = 2.5
     /// A backlog must last this many times as long as any earlier one, so that regular bursts raise no alarm.
     static let burstMargin = 1.5

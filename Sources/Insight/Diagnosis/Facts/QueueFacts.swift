@@ -10,7 +10,7 @@ package enum QueueRole: String, Sendable, Codable {
     case delay
     /// Failed messages wait for a person.
     case deadLetters
-    /// It keeps the latest of the messages that a queue with consumers gets too, or of events for a monitor.
+    /// It keeps the most recent events for a monitor, or copies of the messages that a consumed queue also gets.
     case buffer
     /// It keeps the messages of an MQTT client that is not connected.
     case session
@@ -22,7 +22,7 @@ final class QueueFacts {
     struct Consumer {
         let info: ConsumerInfo
         let client: Client?
-        let channel: Timeline<Sample>?
+        let channel: Timeline<StatsSample>?
 
         /// Nil if it has no limit.
         var prefetch: Int? { info.prefetchCount.flatMap { $0 > 0 ? $0 : nil } }
@@ -30,13 +30,14 @@ final class QueueFacts {
 
     /// Dead letters are followed to at most this many queues.
     private static let maxTargets = 16
-    /// A person's look at a queue ends with one empty `basic.get`. More series of them than this come from a program.
+    /// Browsing a queue by hand ends with one empty `basic.get`. More series of empty gets than this indicate a
+    /// program.
     private static let maxManualPolls = 2
-    /// Two queues get the same messages if their publish rates have at least this ratio. The rates are of different moments.
+    /// Two queues get the same messages if their publish rates, sampled at different moments, have at least this ratio.
     private static let sameTrafficShare = 0.6
-    /// So many messages can be missing between two counters because each is rounded to its own sample.
+    /// Two counters can differ by this many messages only because each is rounded to its own sample.
     private static let roundingSlack = 2
-    /// Of this many deliveries one may be requeued without a count, and a few always may, as when a consumer restarts.
+    /// One in 200 deliveries, plus a few more, may be requeued without being counted, as when a consumer restarts.
     private static let discardNoise = (deliveries: 200, always: 3)
     /// A queue is full at these shares of its limits, because a consumer may just have taken some messages.
     private static let fullShare = (ofMessages: 0.95, ofBytes: 0.9)
@@ -46,7 +47,7 @@ final class QueueFacts {
     let id: QueueID
     let record: QueueRecord
     let rules: QueueRules
-    let latest: Sample
+    let latest: StatsSample
     unowned let facts: Facts
     private let backlog: Backlog?
 
@@ -55,7 +56,7 @@ final class QueueFacts {
         self.record = record
         self.facts = facts
         let backlog = facts.observed.backlogs[id]
-        var latest = record.latest ?? Sample(nil)
+        var latest = record.latest ?? StatsSample(nil)
         if let backlog { latest.setLevels(ready: backlog.ready, unacked: backlog.unacknowledged, total: backlog.total) }
         self.backlog = backlog
         self.latest = latest
@@ -63,7 +64,7 @@ final class QueueFacts {
     }
 
     var object: BrokerObject { .queue(id) }
-    var history: Timeline<Sample> { record.history }
+    var history: Timeline<StatsSample> { record.history }
 
     lazy var ready = history.map(\.ready)
     lazy var total = history.map(\.total)
@@ -138,16 +139,15 @@ final class QueueFacts {
         if hasConsumers { return .work }
         if QueueInfo(vhost: id.vhost, name: id.name).mqttClient != nil { return .session }
         if isDelay { return .delay }
-        if Purpose.errorQueue.matches(id.name) && !isReadByApplication
-            || !failingSources.isEmpty && !isFedByPublishers
-        {
-            return .deadLetters
-        }
-        // One that refuses messages when it is full hurts its publishers.
+        let isErrorQueue = Purpose.errorQueue.matches(id.name) && !isReadByApplication
+        if isErrorQueue { return .deadLetters }
+        if !failingSources.isEmpty, !isFedByPublishers { return .deadLetters }
+        // A queue that rejects publishes when it is full hurts its publishers, so it is not a harmless buffer.
         guard rules.limitsLength ? !rules.refusesWhenFull : rules.messageTTL != nil else { return .work }
         let isForMonitor =
             facts.routing?.bindingsToQueue[id]?.allSatisfy { Purpose.optionalEvents.matches($0.source) } == true
-        return isForMonitor || !wasConsumed && hasConsumedSibling ? .buffer : .work
+        if isForMonitor { return .buffer }
+        return !wasConsumed && hasConsumedSibling ? .buffer : .work
     }()
 
     /// The queues that send their failed messages here.
@@ -156,9 +156,10 @@ final class QueueFacts {
     /// A queue that clients publish to and that had consumers is a work queue, even if it gets dead letters too.
     private var isFedByPublishers: Bool { wasConsumed && latest.published > 0 }
 
-    /// Whether more than a person takes its messages, so that a word in its name is only a word.
+    /// Whether an application takes its messages. If so, a name that suggests an error queue is a coincidence.
     private var isReadByApplication: Bool {
-        failingSources.isEmpty && (record.hadApplication || history.map(\.emptyPolls).rows.count > Self.maxManualPolls)
+        guard failingSources.isEmpty else { return false }
+        return record.hadApplication || history.map(\.emptyPolls).rows.count > Self.maxManualPolls
     }
 
     private lazy var isDelay: Bool = {
@@ -167,39 +168,42 @@ final class QueueFacts {
         if Purpose.delayQueue.matches(id.name) && !Purpose.errorQueue.matches(id.name) {
             return record.consumedAt == nil
         }
-        if wasConsumed
-            || deadLetterTargets.contains(where: { !$0.hasConsumers && Purpose.errorQueue.matches($0.id.name) })
-        {
-            return false
-        }
+        if wasConsumed { return false }
+        let feedsErrorQueue = deadLetterTargets.contains { !$0.hasConsumers && Purpose.errorQueue.matches($0.id.name) }
+        if feedsErrorQueue { return false }
         // Without a TTL of its own, only messages with an expiration leave it.
-        return rules.messageTTL != nil || latest.unread > 0 && !rules.limitsLength
-            || deadLetterTargets.contains(where: \.hasConsumers)
+        let messagesExpire = latest.unread > 0 && !rules.limitsLength
+        return rules.messageTTL != nil || messagesExpire || deadLetterTargets.contains(where: \.hasConsumers)
     }()
 
-    /// Whether queues with consumers get the same messages: one that has a binding in common, and as many as this one.
+    /// Whether queues with consumers get the same messages: they share a binding with this queue and have a similar
+    /// publish rate.
     private var hasConsumedSibling: Bool {
         guard let routing = facts.routing, let own = routing.bindingsToQueue[id] else { return false }
         let candidates = Set(own.map(\.sourceID)).flatMap { routing.exchanges[$0]?.bindings ?? [] }
-        let siblings = Set(
-            candidates.filter { binding in
-                binding.destinationType == .queue && facts.queue(binding.destinationID)?.hasConsumers == true
-                    && (own.contains {
-                        $0.sourceID == binding.sourceID && $0.routingKey.exact == binding.routingKey.exact
-                    }
-                        || routing.route(from: binding.sourceID, keys: [Array(binding.routingKey.utf8)]).queues
-                            .contains(id.name.exact))
-            }.map(\.destinationID)
-        ).compactMap(facts.queue)
-        guard !siblings.isEmpty else { return false }
-        // A sibling without a history has not been read, and may get them all.
-        let span = min(history.span, siblings.map(\.history.span).min() ?? 0, facts.periods.trend)
-        // An import into this queue alone spoils the longer windows, and a pause the shorter ones.
-        return span < facts.lag + facts.comparableTime
-            || [span, span / 2, span / 8].contains { window in
-                let shared = siblings.reduce(0) { $0 + $1.published.rate(over: window) }
-                return (shared > 0 || window == span) && shared >= Self.sameTrafficShare * published.rate(over: window)
+        func overlapsOwnBindings(_ binding: BindingInfo) -> Bool {
+            let hasSameKey = own.contains {
+                $0.sourceID == binding.sourceID && $0.routingKey.exact == binding.routingKey.exact
             }
+            if hasSameKey { return true }
+            let route = routing.route(from: binding.sourceID, keys: [Array(binding.routingKey.utf8)])
+            return route.queues.contains(id.name.exact)
+        }
+        let siblingBindings = candidates.filter { binding in
+            binding.destinationType == .queue && facts.queue(binding.destinationID)?.hasConsumers == true
+                && overlapsOwnBindings(binding)
+        }
+        let siblings = Set(siblingBindings.map(\.destinationID)).compactMap(facts.queue)
+        guard !siblings.isEmpty else { return false }
+        // A sibling without a history has not been read yet, and may get all of the messages.
+        let span = min(history.span, siblings.map(\.history.span).min() ?? 0, facts.periods.trend)
+        if span < facts.lag + facts.comparableTime { return true }
+        // An import into this queue alone distorts the longer windows, and a pause distorts the shorter ones.
+        return [span, span / 2, span / 8].contains { window in
+            let shared = siblings.reduce(0) { $0 + $1.published.rate(over: window) }
+            guard shared > 0 || window == span else { return false }
+            return shared >= Self.sameTrafficShare * published.rate(over: window)
+        }
     }
 
     // MARK: Dead letters
@@ -212,8 +216,8 @@ final class QueueFacts {
     /// The queues that get its dead letters.
     var deadLetterTargets: [QueueFacts] { targetIDs.compactMap(facts.queue) }
 
-    /// Where the keys are not known, an exchange that also feeds this queue may lead
-    /// anywhere, so only its certain routes count.
+    /// If the routing keys are not known, an exchange that also feeds this queue could route anywhere. In that case
+    /// only the certain routes count.
     private lazy var targetIDs: [QueueID] = {
         let names = (deadLetterRoutes ?? []).flatMap { each in
             each.route.queues.contains(id.name.exact)
@@ -259,11 +263,12 @@ final class QueueFacts {
 
     // MARK: Losses
 
-    /// How far ``Sample/unread`` can be off over a window, because its figures are of different moments.
+    /// How far ``StatsSample/unread`` can be off over a window, because its figures are sampled at different moments.
     func unreadSlack(over window: Seconds) -> Int {
         let traffic = history.map { $0.published + $0.delivered }
-        return traffic.change(over: facts.lag) + (traffic.value(ago: window - facts.lag) ?? 0)
-            - (traffic.value(ago: window) ?? 0) + Self.roundingSlack
+        let trafficAtEnd = traffic.change(over: facts.lag)
+        let trafficAtStart = (traffic.value(ago: window - facts.lag) ?? 0) - (traffic.value(ago: window) ?? 0)
+        return trafficAtEnd + trafficAtStart + Self.roundingSlack
     }
 
     /// The messages per second that are proven to leave the queue without being delivered, and the period that shows it.
@@ -276,11 +281,11 @@ final class QueueFacts {
 
     /// The delivered messages per second that are proven to be rejected for good; nil if none are.
     lazy var discardRate: Double? = {
-        // Deliveries and acks are counted together. Only the unacknowledged messages are of another moment.
+        // Deliveries and acks are sampled together. Only the unacknowledged count is from a different moment.
         let found = facts.steadyRate(of: history.map(\.discarded)) { window in
             let mostHeld = history.values(from: window).map { $0.unacked + $0.keptBack }.max() ?? 0
             let noise = delivered.change(over: window) / Self.discardNoise.deliveries + Self.discardNoise.always
-            // Once for each end of the period.
+            // The held messages can distort the count at both ends of the window.
             return 2 * mostHeld + noise
         }
         guard let found, found.window <= soundFor else { return nil }

@@ -1,4 +1,4 @@
-/// The evidence for a problem, as figures. Its words are made only when something shows them.
+/// The evidence for a problem, as figures. Its text is generated only when it is displayed.
 package protocol Cause: Sendable {
     /// What is wrong, to follow the subject's name: "3 of 4 consumers have not acked for 4m".
     var summary: String { get }
@@ -44,53 +44,54 @@ package struct Remedy: Sendable, Codable {
     init(_ text: String) { self.init(nil, text) }
 }
 
-/// A kind of problem: how it is found, and as a value its evidence. Each has a file in `States`, `Symptoms` or `Causes`, and a
-/// case of ``Problem/Kind``.
-protocol Rule: Cause {
+/// A kind of problem. The type detects the problem, and an instance holds its evidence.
+///
+/// Each rule has a file in `States`, `Symptoms` or `Causes`, and a case in ``Problem/Kind``.
+protocol ProblemRule: Cause {
     static var kind: Problem.Kind { get }
     static var layer: Layer { get }
     /// The lists without which it can neither find a problem nor know that one has ended.
     static var needs: [Source] { get }
-    /// The kinds of problems that it explains, where both have an object in common. A problem of a node explains them
-    /// anywhere, unless they are older.
+    /// The kinds of problems that this one explains if the two share an object. A node's problem explains them on any
+    /// object, unless they started earlier.
     static var explains: Set<Problem.Kind> { get }
 
-    static func find(in facts: Facts) -> [Finding]
+    static func find(in facts: Facts) -> [Detection]
 
-    /// The objects that may have this problem, and of which the broker keeps no samples that would tell.
+    /// The objects that may have this problem, but for which the broker keeps no samples that would decide it.
     static func doubts(in facts: Facts) -> [Doubt]
 }
 
-extension Rule {
+extension ProblemRule {
     static var needs: [Source] { [.queues] }
     static var explains: Set<Problem.Kind> { [] }
     static func doubts(in facts: Facts) -> [Doubt] { [] }
 
     /// - Parameters:
-    ///   - lasted: For how long the evidence shows it.
-    ///   - timeline: The figure that shows it, as far back as it is known.
-    func finding(
+    ///   - lasted: For how long the evidence has shown the problem.
+    ///   - chart: The figure that shows it, as far back as it is known.
+    func detection(
         _ severity: Problem.Severity, _ subject: BrokerObject, with others: [BrokerObject] = [], lasted: Seconds,
         chart: (figure: Chart.Figure, timeline: Timeline<Int>)? = nil
-    ) -> Finding {
+    ) -> Detection {
         var objects = [subject]
         for object in others + clients.map(\.object) where !objects.contains(object) { objects.append(object) }
-        return Finding(
+        return Detection(
             key: Problem.Key(kind: Self.kind, subject: subject), severity: severity, objects: objects, cause: self,
             lasted: lasted,
             chart: chart)
     }
 }
 
-/// What a rule sees at one moment.
-struct Finding {
+/// A problem as a rule detects it in one evaluation. The log turns successive detections into a ``Problem``.
+struct Detection {
     let key: Problem.Key
     let severity: Problem.Severity
     let objects: [BrokerObject]
     let cause: any Cause
     let lasted: Seconds
     let chart: (figure: Chart.Figure, timeline: Timeline<Int>)?
-    /// Nil if the times of the evidence tell.
+    /// Nil if the log should work this out from the times of the evidence.
     var isBeginKnown: Bool?
 }
 
@@ -150,7 +151,7 @@ extension Problem {
         case streamLag = "stream-lag"
         case streamDuplicates = "stream-duplicates"
 
-        var rule: any Rule.Type {
+        var rule: any ProblemRule.Type {
             switch self {
             case .brokerUnreachable: BrokerUnreachable.self
             case .nodeDown: NodeDown.self

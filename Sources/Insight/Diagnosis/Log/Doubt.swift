@@ -6,7 +6,7 @@ struct Doubt {
     let subject: BrokerObject
     let lists: [Source]
 
-    /// Only a diagnosis that has just begun has doubts. Later, it has watched every object since before its trouble began.
+    /// Only a diagnosis that has just started has doubts. Later, it has seen every problem from its beginning.
     static func all(_ facts: Facts) -> [Doubt] {
         guard facts.watched < facts.periods.trend else { return [] }
         return Problem.Kind.allCases.filter(facts.canApply).flatMap { kind in

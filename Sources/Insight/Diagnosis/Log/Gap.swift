@@ -26,16 +26,16 @@ package enum Gap: Hashable, Sendable, Codable {
     case closedVhosts([String])
     /// The user sees only its own connections and channels.
     case otherUsersClients
-    /// So many queues look suspicious and are still to be read one by one.
+    /// These queues look suspicious and have yet to be read individually.
     case suspectsUnread(Queues)
-    /// So many queues have had messages for as long as they were observed, which is too short to judge their consumers.
+    /// These queues have had messages for as long as they were observed, which is too short to judge their consumers.
     /// Recordings from before version 0.4 do not have their names.
     case observedBriefly(Queues, ids: [QueueID]?)
     /// These objects look suspicious, and were not observed for long enough to tell whether they have a problem.
     case undecided([BrokerObject])
-    /// So many queues have consumers whose deliveries the broker does not count.
+    /// These queues have consumers whose deliveries the broker does not count.
     case deliveriesNotCounted(Queues)
-    /// A node has just left or joined, so the counters of so many queues that may drop messages do not add up.
+    /// A node has just left or joined, so the counters of these queues, which may drop messages, do not add up.
     case countersUnsettled(Queues)
     /// The default exchange counts messages as dropped that may be direct replies.
     case directReplies(vhosts: [String])
@@ -90,7 +90,7 @@ package enum Gap: Hashable, Sendable, Codable {
         }
     }
 
-    /// Why not, as a clause without a capital letter or a full stop.
+    /// Why it was not checked, as a clause without a capital letter or a full stop.
     package var reason: String {
         switch self {
         case .notRead: "they have not been read yet"
@@ -113,7 +113,7 @@ package enum Gap: Hashable, Sendable, Codable {
         }
     }
 
-    /// Its part in one virtual host; nil if it has none there.
+    /// The part of this gap that concerns one virtual host; nil if there is none.
     func narrowed(to vhost: String) -> Gap? {
         switch self {
         case .undecided(let objects):
@@ -194,7 +194,7 @@ extension Gap.Queues {
 }
 
 extension QueueFacts {
-    /// Whether its messages may be waiting in vain, and only more time can tell.
+    /// Whether its messages may be stuck, but only a longer observation can show that.
     fileprivate var isObservedTooBriefly: Bool {
         guard role == .work, !facts.troubled.contains(object) else { return false }
         guard record.hasPast || facts.observed.broker?.isRabbitMQ != true else { return false }

@@ -1,10 +1,11 @@
-/// The part that a rule has in the diagnosis.
+/// The role that a rule plays in the diagnosis.
 enum Layer: Hashable, Sendable {
     /// The broker itself reports that something is down or blocked.
     case state
     /// It decides whether there is a problem, from what can be observed.
     case symptom(Symptom)
-    /// It explains a symptom, and brings the remedy. It starts from the symptom's evidence, so it finds nothing without one.
+    /// It explains a symptom and suggests a remedy. It starts from the symptom's evidence, so it finds nothing without
+    /// one.
     case cause
 }
 
@@ -30,13 +31,15 @@ enum Symptom: CaseIterable, Sendable {
 struct SymptomMemory: Sendable {
     private var seen: [Problem.Key: (evidence: any Cause, at: Seconds)] = [:]
 
-    subscript<Found: Rule>(type: Found.Type, of subject: BrokerObject) -> Found? {
+    subscript<Found: ProblemRule>(type: Found.Type, of subject: BrokerObject) -> Found? {
         seen[Problem.Key(kind: Found.kind, subject: subject)]?.evidence as? Found
     }
 
     /// Keeps a symptom for as long as its problem would stay open.
-    mutating func update(with findings: [Finding], _ facts: Facts) {
+    mutating func update(with detections: [Detection], _ facts: Facts) {
         seen = seen.filter { facts.now - $0.value.at <= facts.clearingTime }
-        for finding in findings where finding.key.kind.isGeneral { seen[finding.key] = (finding.cause, facts.now) }
+        for detection in detections where detection.key.kind.isGeneral {
+            seen[detection.key] = (detection.cause, facts.now)
+        }
     }
 }

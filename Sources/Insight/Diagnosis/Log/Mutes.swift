@@ -1,10 +1,10 @@
-/// The problems that a user does not want to hear of. They stay in the log, and are counted.
+/// The problems that a user has muted. They stay in the log and are still counted.
 package struct Mutes: Hashable, Sendable, Codable {
     /// One kind of problem on one object.
     package struct Mute: Hashable, Sendable, Codable {
-        /// Outlasts the problem, so that it is still muted when it comes back.
+        /// The key outlasts the problem, so a problem that comes back is still muted.
         package let key: Problem.Key
-        /// Seconds since 1970; nil for good.
+        /// Seconds since 1970; nil if the mute never expires.
         package let until: Seconds?
         /// How bad the problem was.
         let severity: Problem.Severity
@@ -16,13 +16,13 @@ package struct Mutes: Hashable, Sendable, Codable {
     /// A problem without a size counts as this large, so that it has not become worse at once.
     private static let minSize = 0.1
 
-    /// At most one for each key. Some may have run out.
+    /// At most one mute for each key. Some may have expired.
     package private(set) var all: [Mute] = []
 
     /// Mutes nothing.
     package init() {}
 
-    /// Mutes a problem as bad as it is now. The times are seconds since 1970, and an `until` of nil is for good.
+    /// Mutes a problem until it gets worse. Times are seconds since 1970. If `until` is nil, the mute never expires.
     package mutating func mute(_ problem: Problem, until: Seconds?, now: Seconds) {
         all.removeAll { $0.key == problem.key || $0.until ?? .infinity <= now }
         all.append(Mute(key: problem.key, until: until, severity: problem.severity, size: problem.cause.size))
@@ -31,7 +31,7 @@ package struct Mutes: Hashable, Sendable, Codable {
     /// Does nothing if the problem is not muted.
     package mutating func unmute(_ key: Problem.Key) { all.removeAll { $0.key == key } }
 
-    /// Takes over only what differs between two other values, so that two consoles keep each other's mutes.
+    /// Applies only the difference between two other values, so that two consoles do not overwrite each other's mutes.
     package mutating func apply(changesFrom old: Mutes, to new: Mutes) {
         let changed = Set(old.all).symmetricDifference(new.all).map(\.key)
         all = all.filter { !changed.contains($0.key) } + new.all.filter { changed.contains($0.key) }

@@ -4,19 +4,20 @@ package import WarrenManagementModel
 package struct Problem: Sendable {
     /// Only warnings and critical problems are alarms.
     package enum Severity: String, Sendable, Codable, CaseIterable, Comparable {
-        /// Worth knowing, and no alarm.
+        /// Worth knowing, but not an alarm.
         case info
         case warning
         /// Messages are being lost, or the service is down.
         case critical
 
-        /// Information is the least, and critical the most.
+        /// Orders the severities from `info` to `critical`.
         package static func < (left: Severity, right: Severity) -> Bool {
-            left != right && (left == .info || right == .critical)
+            guard left != right else { return false }
+            return left == .info || right == .critical
         }
     }
 
-    /// Whether the words of a problem describe the present.
+    /// Whether a problem's description is up to date.
     package enum Freshness: String, Sendable, Codable {
         case current
         /// The lists that show it could not be read lately, so it may have ended or become worse.
@@ -25,13 +26,13 @@ package struct Problem: Sendable {
         case clearing
     }
 
-    /// What makes two problems the same, while their figures change.
+    /// Identifies a problem while its figures change.
     package struct Key: Hashable, Sendable, Codable {
-        /// The rule that has found it.
+        /// The rule that found it.
         package let kind: Kind
         package let subject: BrokerObject
 
-        /// Any pair is valid, also one that no rule finds.
+        /// Any pair is valid, even one that no rule would report.
         package init(kind: Kind, subject: BrokerObject) {
             self.kind = kind
             self.subject = subject
@@ -44,11 +45,11 @@ package struct Problem: Sendable {
     package internal(set) var severity: Severity
     /// The subject, and the other objects that take part.
     package internal(set) var objects: [BrokerObject]
-    /// The evidence, from which the words are made.
+    /// The evidence, from which the description is generated.
     package internal(set) var cause: any Cause
     /// The problem that explains this one; nil if this one is a cause itself.
     package internal(set) var parent: Key?
-    /// When it began. Unless ``isBeginKnown``, it was there already at that time.
+    /// When it began. Unless ``isBeginKnown`` is true, it may have begun earlier.
     package internal(set) var begin: Seconds
     /// Whether the evidence reaches back to before ``begin``.
     package internal(set) var isBeginKnown: Bool
@@ -61,9 +62,9 @@ package struct Problem: Sendable {
     package internal(set) var end: Seconds?
     /// Whether it has ended only because its subject now has another problem.
     package internal(set) var isSuperseded = false
-    /// Whether it has ended because its queue, which was down, has disappeared. One that is not durable does that.
+    /// Whether it ended because its queue disappeared while it was down, as a non-durable queue does.
     package internal(set) var hasLostQueue = false
-    /// The figure that shows it best. A recording has none.
+    /// The figure that shows the problem best. Recordings do not include it.
     package internal(set) var chart: Chart?
 
     /// What is wrong, marked if its figures are no longer current: "stale: no consumer: 12 ready".
@@ -102,9 +103,13 @@ package struct Chart: Sendable {
         package var isBytes: Bool { self == .memory || self == .freeDisk }
     }
 
+    /// A chart has at most this many intervals, and at least `minSteps`.
+    private static let maxSteps = 60.0
+    private static let minSteps = 3.0
+
     /// What ``values`` are.
     package let figure: Figure
-    /// At equal distances, the oldest first. A counter is given as its rate per second.
+    /// Evenly spaced, oldest first. A counter is given as its rate per second.
     package private(set) var values: [Double]
     /// The times of the first and the last value.
     package let start, end: Seconds
@@ -112,7 +117,7 @@ package struct Chart: Sendable {
     init?(_ figure: Figure, _ timeline: Timeline<Int>) {
         let span = min(timeline.span, Seconds(KeptCounters.span))
         guard span > 0 else { return nil }
-        let step = max(span / 60, min(Seconds(KeptCounters.step), span / 3))
+        let step = max(span / Self.maxSteps, min(Seconds(KeptCounters.step), span / Self.minSteps))
         let levels = stride(from: 0, through: span, by: step).reversed().map { Double(timeline.value(ago: $0) ?? 0) }
         values = figure.isRate ? zip(levels, levels.dropFirst()).map { max(0, $1 - $0) / step } : levels
         self.figure = figure
@@ -129,7 +134,7 @@ package struct Chart: Sendable {
 
 /// An object of a broker, as a problem names it.
 package struct BrokerObject: Hashable, Sendable, Codable {
-    /// The raw values are the `type` of an object in `warren check`'s JSON. An upstream is that of a federation.
+    /// The raw values are the `type` of an object in `warren check`'s JSON. `upstream` is a federation upstream.
     package enum Kind: String, Sendable, Codable {
         case broker, node, vhost, user, queue, exchange, connection, shovel, upstream
     }
@@ -138,7 +143,7 @@ package struct BrokerObject: Hashable, Sendable, Codable {
     package let type: Kind
     /// Empty for an object that belongs to no virtual host.
     package let vhost: String
-    /// A connection has the name of its client, so that it is the same object after it has reconnected.
+    /// A connection is named after its client, so that it is still the same object after it reconnects.
     package let name: String
 
     /// Leave out the virtual host for a node, a user or a virtual host itself.
@@ -158,14 +163,14 @@ package struct BrokerObject: Hashable, Sendable, Codable {
     /// Its virtual host and name, without its type.
     package var id: ObjectID { ObjectID(vhost: vhost, name: name) }
 
-    /// Its name for a person. The default exchange has none of its own.
+    /// The name to display. The default exchange, whose name is empty, gets a placeholder.
     package var title: String { name.isEmpty && type == .exchange ? "(default exchange)" : name }
 
     /// Compares names by their bytes, as a broker does.
     package static func == (left: BrokerObject, right: BrokerObject) -> Bool {
         left.type == right.type && left.id == right.id
     }
-    /// By the bytes of the names, like `==`.
+    /// Hashes the bytes of the names, to match `==`.
     package func hash(into hasher: inout Hasher) { hasher.combine(id) }
 }
 
@@ -201,7 +206,7 @@ extension Client {
     }
 }
 
-/// A file has the words of a problem and not its figures, so that it outlasts changes of the rules.
+/// A file stores a problem's text rather than its figures, so that it can still be read after the rules change.
 extension Problem: Codable {
     private struct Record: Cause, Codable {
         let key: Key
@@ -228,7 +233,7 @@ extension Problem: Codable {
             freshness: record.freshness ?? .current)
     }
 
-    /// Writes the words of its cause, and no chart.
+    /// Writes the text of its cause, without the chart.
     package func encode(to encoder: any Encoder) throws {
         try Record(
             key: key, severity: severity, objects: objects, parent: parent, begin: begin, foundAt: foundAt,

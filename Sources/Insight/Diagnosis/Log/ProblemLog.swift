@@ -5,9 +5,9 @@ package import WarrenManagementModel
 package struct ProblemLog: Sendable, Codable {
     private static let maxEnded = 200
 
-    /// The problems that last, in the order of their kinds.
+    /// The ongoing problems, in the order of their kinds.
     package private(set) var open: [Problem] = []
-    /// The last problems that have ended, in the order of their ends. A recording has none.
+    /// The most recent problems that have ended, in the order in which they ended. Recordings do not include them.
     package private(set) var ended: [Problem] = []
     /// Empty only if everything was checked.
     package private(set) var notChecked: [Gap] = [.notRead]
@@ -15,11 +15,11 @@ package struct ProblemLog: Sendable, Codable {
     package private(set) var roles: [QueueID: QueueRole] = [:]
     /// The queues whose figures leave some messages out.
     package private(set) var uncounted: [QueueID: UncountedTraffic] = [:]
-    /// The protocols of connected clients whose messages are in no total of the broker.
+    /// The protocols of connected clients whose messages are missing from the broker's totals.
     package private(set) var uncountedProtocols: [String] = []
-    /// Whether all that the broker can tell at once has been read, or refused.
+    /// Whether everything that the broker can report immediately has been read or refused.
     package private(set) var hasLooked = false
-    /// Differs whenever the rest may differ.
+    /// Changes whenever any other property may have changed.
     package private(set) var revision = 0
 
     private enum CodingKeys: CodingKey {
@@ -29,7 +29,7 @@ package struct ProblemLog: Sendable, Codable {
     /// A log before the first reading.
     package init() {}
 
-    /// The problems of a broker of which only the nodes are known, or why it does not answer.
+    /// Makes a log from only a list of nodes, or from the reason why the broker does not respond.
     package init(nodes: [NodeInfo], contactFailure: String? = nil, at now: Seconds) {
         var diagnosis = Diagnosis()
         diagnosis.record(.nodes(nodes.map { NodeReport($0, state: $0.state) }), at: now)
@@ -38,15 +38,15 @@ package struct ProblemLog: Sendable, Codable {
         self = diagnosis.log
     }
 
-    mutating func update(with findings: [Finding], _ facts: Facts) {
+    mutating func update(with detections: [Detection], _ facts: Facts) {
         let now = facts.now
         let wasQuiet = open.isEmpty
         var before = Dictionary(open.map { ($0.key, $0) }) { $1 }
-        open = findings.uniqued(on: \.key).map { finding in
-            Problem(finding, continuing: before.removeValue(forKey: finding.key), facts)
+        open = detections.uniqued(on: \.key).map { detection in
+            Problem(detection, continuing: before.removeValue(forKey: detection.key), facts)
         }
         let subjects = Set(open.filter { $0.foundAt == now && $0.severity > .info }.map(\.subject))
-        // A problem of the whole broker goes when its culprit is found.
+        // A problem of the whole broker is superseded once the object at fault is found.
         let kinds = Set(open.filter { $0.foundAt == now }.map(\.kind))
         for var problem in before.values.sorted(by: { ($0.foundAt, $0.subject.id) < ($1.foundAt, $1.subject.id) }) {
             problem.isSuperseded =
@@ -81,8 +81,8 @@ package struct ProblemLog: Sendable, Codable {
         }
     }
 
-    /// A problem that its rule no longer finds has ended if newer readings have not shown it for a while. Without such
-    /// readings nothing is known, so it lasts.
+    /// A problem that its rule no longer finds has ended once newer readings have not shown it for a while. Without
+    /// newer readings nothing is known, so it stays open.
     private func hasEnded(_ problem: Problem, _ facts: Facts) -> Bool {
         let observed = facts.observed
         if problem.subject.type == .node,
@@ -117,7 +117,7 @@ package struct ProblemLog: Sendable, Codable {
 }
 
 extension Problem {
-    /// The nodes are asked one by one, so that their state is known without any list.
+    /// Whether the readings that show it are stale. Nodes are asked individually, so their state depends on no list.
     fileprivate func lacksFreshData(_ observed: Observations) -> Bool {
         guard !kind.isOfCluster || kind == .alarm else { return false }
         let sources =
@@ -125,19 +125,19 @@ extension Problem {
         return observed.contactFailure != nil || !sources.isEmpty
     }
 
-    fileprivate init(_ finding: Finding, continuing old: Problem?, _ facts: Facts) {
-        // Information that turns into an alarm is news.
-        let old = old?.severity == .info && finding.severity > .info ? nil : old
-        let begin = facts.now - finding.lasted
-        // The evidence must reach back beyond the beginning to show it.
-        let knownFrom = finding.chart.map { facts.now - $0.timeline.span } ?? facts.observed.startedAt ?? facts.now
+    fileprivate init(_ detection: Detection, continuing old: Problem?, _ facts: Facts) {
+        // A note that turns into an alarm counts as a new problem.
+        let old = old?.severity == .info && detection.severity > .info ? nil : old
+        let begin = facts.now - detection.lasted
+        // The beginning is known only if the evidence reaches back to before it.
+        let knownFrom = detection.chart.map { facts.now - $0.timeline.span } ?? facts.observed.startedAt ?? facts.now
         self.init(
-            key: finding.key, severity: finding.severity, objects: finding.objects, cause: finding.cause,
+            key: detection.key, severity: detection.severity, objects: detection.objects, cause: detection.cause,
             begin: old?.begin ?? begin,
-            isBeginKnown: old?.isBeginKnown ?? finding.isBeginKnown
+            isBeginKnown: old?.isBeginKnown ?? detection.isBeginKnown
                 ?? (begin > min(knownFrom, facts.observed.startedAt ?? .infinity) + facts.lag),
             foundAt: old?.foundAt ?? facts.now, seenAt: facts.now,
-            chart: finding.severity > .info ? finding.chart.flatMap(Chart.init) : nil)
+            chart: detection.severity > .info ? detection.chart.flatMap(Chart.init) : nil)
         guard subject.type == .queue, let shown = facts.observed.backlogs[subject.id] else { return }
         chart?.end(with: shown)
     }

@@ -2,7 +2,7 @@ import Foundation
 import WarrenManagementModel
 import WarrenTopology
 
-/// The messages of a queue that are in none of its counters. RabbitMQ counts only those of AMQP 0-9-1 clients.
+/// The messages of a queue that its counters do not include. RabbitMQ counts only those of AMQP 0-9-1 clients.
 package struct UncountedTraffic: Hashable, Sendable, Codable {
     /// What is known of the messages that are missing in one direction.
     package enum Rate: Hashable, Sendable, Codable {
@@ -17,15 +17,17 @@ package struct UncountedTraffic: Hashable, Sendable, Codable {
         }
     }
 
-    /// Nil if all of them are counted.
+    /// Nil if all publishes are counted.
     package var incoming: Rate?
     /// Nil if all deliveries are counted.
     package var outgoing: Rate?
 
     static func protocols(_ facts: Facts) -> [String] {
         guard facts.observed.broker?.isRabbitMQ == true else { return [] }
-        let others = facts.observed.connections.values.map(\.info).compactMap {
-            $0.isMQTT ? "MQTT" : $0.hasSessions ? "AMQP 1.0" : $0.protocol == "stream" ? "stream" : nil
+        let others = facts.observed.connections.values.map(\.info).compactMap { connection -> String? in
+            if connection.isMQTT { return "MQTT" }
+            if connection.hasSessions { return "AMQP 1.0" }
+            return connection.protocol == "stream" ? "stream" : nil
         }
         return Set(others).sorted()
     }
@@ -81,7 +83,7 @@ package struct UncountedTraffic: Hashable, Sendable, Codable {
     }
 
     private static func rate(of link: Timeline<Link>, _ facts: Facts) -> Rate {
-        // The count is a serial number, which begins anew after 2³².
+        // The count is a serial number that wraps around at 2³².
         link.span > 0 ? .measured(max(0, link.map(\.deliveryCount).rate(over: facts.lag))) : .unknown
     }
 }

@@ -1,6 +1,7 @@
 import WarrenManagementModel
 
-/// The open problems of a log as one user sees them: in a virtual host, apart from the muted ones, and one line for each cause.
+/// The open problems as one user sees them: limited to a virtual host, with one line per cause and the muted ones set
+/// apart.
 package struct Verdict: Sendable {
     /// A cause with the problems that it explains.
     package struct Line: Sendable {
@@ -19,14 +20,14 @@ package struct Verdict: Sendable {
         package var problems: [Problem] { [problem] + effects }
         /// The cause, and its effects on the same object. A mute covers only these.
         package var problemsOfSubject: [Problem] { problems.filter { $0.subject == problem.subject } }
-        /// Those of the cause, and then those of its effects on the same object.
+        /// The remedies of the cause, followed by those of its effects on the same object.
         package var remedies: [Remedy] {
             var seen: Set<String> = []
             return problemsOfSubject.flatMap(\.cause.remedies).filter {
                 seen.insert($0.text).inserted
             }
         }
-        /// That of its worst part.
+        /// The highest severity among the cause and its effects.
         package var severity: Problem.Severity { effects.map(\.severity).reduce(problem.severity, max) }
 
         /// A problem of the cluster comes before all others, because it may be their cause.
@@ -55,7 +56,7 @@ package struct Verdict: Sendable {
         notChecked = vhost.map { name in log.notChecked.compactMap { $0.narrowed(to: name) } } ?? log.notChecked
     }
 
-    /// A problem whose cause is not among them is a line of its own.
+    /// Groups problems under their causes. A problem whose cause is not in the list gets its own line.
     private static func lines(_ problems: [Problem]) -> [Line] {
         let keys = Set(problems.map(\.key))
         let effects = Dictionary(grouping: problems) { $0.parent.flatMap { keys.contains($0) ? $0 : nil } }

@@ -6,7 +6,7 @@ struct Observations: Sendable {
     /// An object as it was last listed, with its figures over time.
     struct Tracked<Info: Sendable>: Sendable {
         var info: Info
-        var history = Timeline<Sample>()
+        var history = Timeline<StatsSample>()
         /// Whether the broker was asked for its own samples.
         var hasPast = false
     }
@@ -24,7 +24,7 @@ struct Observations: Sendable {
         var askedAt: Seconds?
     }
 
-    /// A list may be this much older than an answer about a single object that has arrived before it.
+    /// A list can be this much older than a response about a single object that arrived before it.
     private static let maxListAge: Seconds = 5
 
     private(set) var broker: BrokerTraits?
@@ -205,7 +205,7 @@ struct Observations: Sendable {
         broker?.capabilities ?? EndpointCapabilities(product: .warren, version: "")
     }
 
-    /// Makes a table have exactly the objects of a list, and keeps what is known of those that it had before.
+    /// Updates a table to hold exactly the objects in a list. Objects that were already there keep their history.
     private static func replace<Key, Value, Item>(
         _ table: inout [Key: Value], by list: [Item], key: (Item) -> Key, new: (Item) -> Value,
         update: (inout Value, Item) -> Void
@@ -254,13 +254,13 @@ struct Observations: Sendable {
     private mutating func record(_ list: [VhostInfo], at now: Seconds) {
         Self.replace(&vhosts, by: list, key: \.name.exact, new: { Tracked(info: $0) }) {
             $0.info = $1
-            if $1.messageStats != nil { $0.history.record(Sample($1.messageStats), at: now) }
+            if $1.messageStats != nil { $0.history.record(StatsSample($1.messageStats), at: now) }
         }
     }
 
     private mutating func record(_ list: [ExchangeInfo], at now: Seconds) {
         Self.replace(&exchanges, by: list, key: \.id, new: { Tracked(info: $0) }) { exchange, info in
-            var sample = Sample(nil)
+            var sample = StatsSample(nil)
             sample.published = (info.publishIn?.value).asCount
             sample.accepted = (info.publishOut?.value).asCount
             exchange.info = info
@@ -273,10 +273,10 @@ struct Observations: Sendable {
         var gains: [ExactName: (published: Int, dropped: Int, returned: Int)] = [:]
         let isFirst = channels.isEmpty
         Self.replace(&channels, by: list, key: \.name, new: { Tracked(info: $0) }) { channel, info in
-            var sample = Sample(info.messageStats)
+            var sample = StatsSample(info.messageStats)
             sample.unacked = info.messagesUnacknowledged.asCount
             if let vhost = info.vhost?.exact {
-                let old = channel.history.last ?? (isFirst ? sample : Sample(nil))
+                let old = channel.history.last ?? (isFirst ? sample : StatsSample(nil))
                 let sum = gains[vhost] ?? (0, 0, 0)
                 gains[vhost] = (
                     sum.published + max(0, sample.published - old.published),
@@ -289,11 +289,11 @@ struct Observations: Sendable {
         }
         for index in vhosts.values.indices
         where vhosts.values[index].info.messageStats == nil && broker?.isRabbitMQ != true {
-            var sum = vhosts.values[index].history.last ?? Sample(nil)
-            var gain = gains[vhosts.keys[index]] ?? (0, 0, 0)
-            (sum.published, sum.dropped, sum.returned) = (
-                sum.published + gain.0, sum.dropped + gain.1, sum.returned + gain.2
-            )
+            var sum = vhosts.values[index].history.last ?? StatsSample(nil)
+            let gain = gains[vhosts.keys[index]] ?? (0, 0, 0)
+            sum.published += gain.published
+            sum.dropped += gain.dropped
+            sum.returned += gain.returned
             vhosts.values[index].history.record(sum, at: now)
         }
         let waiting = list.filter { $0.confirm == true && $0.messagesUnconfirmed ?? 0 > 0 }
@@ -310,7 +310,7 @@ struct Observations: Sendable {
         }
     }
 
-    /// A broker keeps no samples of a channel's unacknowledged messages, but its counters tell them.
+    /// A broker keeps no samples of a channel's unacknowledged messages, so they are derived from its counters.
     private mutating func record(_ past: KeptCounters, ofChannel name: String, at now: Seconds) {
         guard let latest = channels[name]?.history.last else { return }
         let rejected = max(0, latest.delivered - latest.settled - latest.unacked)
@@ -325,7 +325,7 @@ struct Observations: Sendable {
             if info.channels != nil, !hasNewerCount { connection.channels.append(info.channels.asCount, at: now) }
             if info.isMQTT { connection.sent.append((info.sent?.value).asCount, at: now) }
         }
-        // A connection is missing from the list during its first seconds.
+        // A new connection is missing from the list for its first few seconds.
         devices = devices.filter { now - $0.value.connectedAt.end < Timeline<Int>.maxGap }
         for info in list where info.isMQTT {
             guard let name = info.client.given, let connectedAt = info.connectedAt else { continue }
@@ -353,7 +353,8 @@ struct ShovelRecord {
     /// Stays at 0 where the broker does not count it.
     var forwarded = Timeline<Int>()
 
-    /// Whether it runs, and only a definition that was not read would tell where it publishes. A static shovel has none.
+    /// Whether it is running, but its destination is only in a definition that was not read. Static shovels have no
+    /// definition.
     var hidesItsTarget: Bool {
         forwarder.isConnected == true && info.vhost != nil && info.definition == nil && info.destination.uri == nil
     }

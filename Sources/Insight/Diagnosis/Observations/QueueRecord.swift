@@ -2,7 +2,7 @@ import WarrenManagementModel
 
 /// All that was seen of one queue.
 struct QueueRecord: Sendable {
-    /// The counts by which one of very many queues is chosen to be read.
+    /// On a broker with very many queues, these counts decide whether the queue is read individually.
     struct Screening: Sendable {
         var entry: QueueCounts.Entry
         /// When they last changed, and when its consumers last settled a message.
@@ -28,7 +28,7 @@ struct QueueRecord: Sendable {
     /// The ready messages below the highest priority that has any (quorum queues of RabbitMQ 4.3).
     private(set) var outranked = Timeline<Int>()
 
-    private(set) var history = Timeline<Sample>()
+    private(set) var history = Timeline<StatsSample>()
     /// When it was last read by itself, and whether ``history`` begins with the broker's own samples.
     private(set) var askedAt: Seconds?
     private(set) var hasPast = false
@@ -43,18 +43,19 @@ struct QueueRecord: Sendable {
     private(set) var unconsumedAt: Seconds?
     /// Whether it has had a consumer other than Warren's own.
     private(set) var hadApplication = false
-    /// Rises with each consumer that was not there at the reading before.
+    /// Counts the consumers that have appeared from one reading to the next.
     private(set) var arrivals = Timeline<Int>()
 
-    /// The connection of the last consumer for which that was listed. Its heartbeat is in seconds, and 0 if it has none.
+    /// The connection of the most recent consumer whose connection was listed. The heartbeat is in seconds; 0 means
+    /// none.
     var lastConnection: (user: String?, heartbeat: Int?)?
 
     init(at now: Seconds) { firstSeen = now }
 
     /// The newest figures; nil if it has none.
-    var latest: Sample? {
+    var latest: StatsSample? {
         guard let entry = screening?.entry, entry.ready != nil else { return history.last }
-        var sample = history.last ?? Sample(nil)
+        var sample = history.last ?? StatsSample(nil)
         sample.setLevels(ready: entry.ready, unacked: entry.unacknowledged, total: entry.total)
         if history.last == nil { sample.settled = entry.settled.asCount }
         return sample
@@ -73,7 +74,7 @@ struct QueueRecord: Sendable {
         askedAt = nil
     }
 
-    /// Its row in a list of all queues with their statistics.
+    /// Records the queue's row from a list of all queues with their statistics.
     mutating func record(listed queue: QueueInfo, at now: Seconds) {
         screening = nil
         record(queue, at: now)
@@ -89,8 +90,10 @@ struct QueueRecord: Sendable {
 
     private mutating func record(_ queue: QueueInfo, at now: Seconds) {
         record(settings: queue)
-        (info, readAt, owner) = (queue, now, queue.owner?.name ?? owner)
-        if let sample = Sample(queue) { history.record(sample, at: now) }
+        info = queue
+        readAt = now
+        owner = queue.owner?.name ?? owner
+        if let sample = StatsSample(queue) { history.record(sample, at: now) }
         if let levels = queue.messagesByPriority?.filter({ $0.value > 0 }) {
             let lower = levels.sorted { Int($0.key) ?? 0 < Int($1.key) ?? 0 }.dropLast()
             outranked.append(lower.reduce(0) { $0 + Optional($1.value).asCount }, at: now)
@@ -99,13 +102,13 @@ struct QueueRecord: Sendable {
         record(consumerCount: queue.consumers, at: now)
     }
 
-    /// The answer for this queue alone; nil if there was none.
+    /// Records the response for this queue alone. `queue` is nil if there was none.
     mutating func record(alone queue: QueueInfo?, past: KeptCounters?, at now: Seconds) {
         askedAt = now
-        // One of very many queues is read seldom, and the broker's samples fill the time in between.
+        // A screened queue is rarely read, so the broker's samples replace the history and fill the gaps.
         if past != nil, screening != nil { history = Timeline() }
         if let queue { record(queue, at: now) }
-        // Not so for a list of queues: Warren leaves the channels of the consumers out there.
+        // A list of queues cannot be used for this, because Warren omits the consumers' channels there.
         if let listed = queue?.consumerDetails { record(listed, at: now) }
         if let past { history.prepend(past, at: now) }
         hasPast = true
@@ -120,10 +123,11 @@ struct QueueRecord: Sendable {
         record(consumerCount: entry.consumers, at: now)
     }
 
-    /// Whether messages may come and go while its counts stay the same. Those of all queues have no publishes.
+    /// Whether messages may come and go while its counts stay the same. The list of counts does not include publishes.
     var mayChangeUnseen: Bool {
         guard let entry = screening?.entry, entry.consumers != 0 else {
-            return rules?.limitsLength == true || rules?.messageTTL != nil && rules?.deadLetterExchange == nil
+            let dropsExpired = rules?.messageTTL != nil && rules?.deadLetterExchange == nil
+            return rules?.limitsLength == true || dropsExpired
         }
         return entry.settled == nil && history.last?.settled != history.value(ago: history.span)?.settled
     }

@@ -1,8 +1,8 @@
 import WarrenManagementModel
 import WarrenTopology
 
-/// The queues of a broker. Of very many queues, most are empty and never change. Such a quiet queue is only a row in
-/// the last lists: it has no record of its own, and no rule looks at it unless another object leads there.
+/// The queues of a broker. When there are very many, most are empty and never change. Such a quiet queue exists only as
+/// a row in the latest lists. It has no record, and no rule looks at it unless another object refers to it.
 struct QueueTable: Sendable {
     /// Queues whose names differ only in generated parts.
     struct Family: Sendable {

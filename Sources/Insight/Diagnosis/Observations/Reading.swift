@@ -14,9 +14,10 @@ package enum Reading: Sendable, Codable {
     case vhosts([VhostInfo])
     /// All queues with their statistics.
     case queues([QueueInfo])
-    /// The counts of all queues, where ``queues(_:)`` would cost too much. They only tell which queues to read one by one.
+    /// The counts of all queues, used when ``queues(_:)`` would cost too much. They only decide which queues to read
+    /// individually.
     case counts([QueueCounts.Entry])
-    /// All queues without statistics, beside ``counts(_:)``.
+    /// All queues without statistics. This reading accompanies ``counts(_:)``.
     case settings([QueueOutline])
     /// The figures of the queues as the screen shows them. They replace those of the previous such reading.
     case backlogs([Backlog])
@@ -32,14 +33,14 @@ package enum Reading: Sendable, Codable {
     case streamReaders([StreamReader])
     case streamPublishers([StreamPublisher])
     case logins([RefusedLogins])
-    /// Those that expire within ``Diagnosis/certificateNoticeDays``.
+    /// The certificates that expire within ``Diagnosis/certificateNoticeDays``.
     case certificates([ExpiringCertificate])
     /// A list could not be read. The text says why, and what to do about it.
     case failed(Source, reason: String)
     /// All lists that the broker should have sent by now, and has not.
     case overdue([Source])
 
-    /// The answers to a ``Request``. `past` is nil if the broker keeps no samples.
+    /// The answers to a ``DetailRequest``. `past` is nil if the broker keeps no samples.
     case queue(QueueInfo, past: KeptCounters?)
     case channelPast(String, KeptCounters)
     case vhostPast(String, KeptCounters)
@@ -49,11 +50,11 @@ package enum Reading: Sendable, Codable {
     case channelCount(connection: String, Int)
     case links(connection: String, [Link])
     /// The broker refused a request, or its object is gone.
-    case unanswered(Request)
+    case unanswered(DetailRequest)
     /// A request for a single object has failed, although the object may exist.
     case detailFailed(reason: String)
 
-    /// The list that it has; nil for any other reading.
+    /// The list that this reading contains; nil if it is not a list.
     package var source: Source? {
         switch self {
         case .nodes, .resources: .nodes
@@ -121,6 +122,9 @@ package struct BrokerTraits: Hashable, Sendable, Codable {
 
 /// The state of one node.
 package struct NodeReport: Hashable, Sendable, Codable {
+    /// ``since`` counts as exact if the change happened at most this long before it.
+    private static let exactnessMilliseconds = 10_000.0
+
     /// In full, such as "rabbit@mq-1".
     package var name: String
     /// The monitor's conclusion from the answers of all nodes.
@@ -132,14 +136,16 @@ package struct NodeReport: Hashable, Sendable, Codable {
     /// The nodes that it cannot reach, although they run.
     package var unreachable: [String]
 
-    /// Whether ``since`` is within seconds of the change; nil like false.
+    /// Whether ``since`` is within seconds of the change. Nil means false.
     var isSinceExact: Bool?
     /// See ``ClusterNode/evidence`` and ``ClusterNode/seenFrom``.
     var evidence, seenFrom: String?
-    /// See ``Cluster/isSplit`` and ``Cluster/isWaitingForUnknownNode``; nil like false.
+    /// See ``Cluster/isSplit`` and ``Cluster/isWaitingForUnknownNode``. Nil means false.
     var isSplit, isWaiting: Bool?
 
-    /// The nodes of a cluster, with their alarms from the list of nodes. `areDated`: the cluster has the diagnosis's clock.
+    /// Reports on the nodes of a cluster, with their alarms taken from `listed`.
+    ///
+    /// - Parameter areDated: Whether the cluster's times are on the diagnosis's clock, so that ``since`` can be set.
     package static func all(in cluster: Cluster, listed: [NodeInfo], areDated: Bool) -> [NodeReport] {
         cluster.nodes.map { node in
             var report = NodeReport(
@@ -148,7 +154,7 @@ package struct NodeReport: Hashable, Sendable, Codable {
             report.unreachable = (report.unreachable + cut).distinctNames
             if areDated, let since = node.since {
                 report.since = since / 1_000
-                report.isSinceExact = node.notBefore.map { since - $0 < 10_000 }
+                report.isSinceExact = node.notBefore.map { since - $0 < exactnessMilliseconds }
             }
             report.evidence = node.evidence.isEmpty ? nil : node.evidence
             report.seenFrom = node.seenFrom

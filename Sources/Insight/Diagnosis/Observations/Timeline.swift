@@ -1,4 +1,4 @@
-/// The values that something has had during the last hour. Equal values in a row take the room of one.
+/// The values that something has had during the last hour. Consecutive equal values are stored once.
 ///
 /// Every duration that it returns is a lower bound: it spans only times at which the value was seen.
 struct Timeline<Value: Equatable & Sendable>: Sendable {
@@ -8,7 +8,7 @@ struct Timeline<Value: Equatable & Sendable>: Sendable {
         var value: Value
     }
 
-    /// After a longer time without a value, the earlier ones say nothing about what lasts.
+    /// After a longer gap than this, the earlier values are dropped, because anything may have happened in between.
     static var maxGap: Seconds { 120 }
     private static var maxRows: Int { 100 }
     private static var maxAge: Seconds { 3_600 }
@@ -58,7 +58,7 @@ struct Timeline<Value: Equatable & Sendable>: Sendable {
         return other
     }
 
-    /// The last value up to some seconds before the end, or else the first.
+    /// The value as of `ago` seconds before the end, or the first value if the timeline is shorter.
     func value(ago: Seconds) -> Value? { (rows.last { $0.time <= end - ago } ?? rows.first)?.value }
 
     /// The values from `from` to `to` seconds before the end.
@@ -81,8 +81,8 @@ struct Timeline<Value: Equatable & Sendable>: Sendable {
     /// For how long the value has been the same.
     var unchangedFor: Seconds { rows.last.map { $0.until - $0.time } ?? 0 }
 
-    /// How long the value usually stays the same while a condition holds, by the periods that are over. One long period
-    /// among short ones was an incident and is no habit, unless such periods fill most of the time.
+    /// How long the value usually stays the same while a condition holds, judging by the pauses that have ended. The
+    /// longest pause is ignored as a one-off incident, unless pauses fill most of the time.
     func usualPause(while condition: (Value) -> Bool = { _ in true }) -> Seconds {
         let pauses = rows.dropLast().filter { condition($0.value) }.map { $0.until - $0.time }.sorted(by: >)
         guard let longest = pauses.first else { return 0 }
@@ -92,11 +92,11 @@ struct Timeline<Value: Equatable & Sendable>: Sendable {
 }
 
 extension Timeline<Int> {
-    /// A level grows throughout a period if each third of it has more than one part in so many of the growth.
+    /// A level grows throughout a period if each third of it accounts for more than 1/`growthParts` of the growth.
     private static let growthParts = 10
     /// Fewer changes than this may be a single burst.
     static let minChangesForTrend = 3
-    /// Events come at irregular times. A pause of up to so many of their average distances does not end a series.
+    /// Events arrive irregularly, so a pause of up to this many average intervals does not end a series.
     private static let maxEventsMissed = 4.0
 
     /// How much the value has changed in the last seconds, or since the start.
@@ -113,7 +113,7 @@ extension Timeline<Int> {
         return other.rows.isEmpty ? self : difference
     }
 
-    /// The change over the last seconds, per second. The change is that since the last sample before the window.
+    /// The change per second over the last `window` seconds, measured from the last sample before the window.
     func rate(over window: Seconds) -> Double {
         let seenAt = rows.last { $0.time <= end - window }.map { Swift.min($0.until, end - window) } ?? start
         return Double(change(over: window)) / Swift.max(1, end - seenAt)
@@ -140,7 +140,8 @@ extension Timeline<Int> {
         return change(over: window)
     }
 
-    /// Its whole growth, if it has changed several times and each change was a good part of that growth.
+    /// The total growth, if the value has risen several times and each rise was a significant part of it; otherwise
+    /// nil.
     var growthAtEachChange: Int? {
         let steps = zip(rows, rows.dropFirst()).map { $1.value - $0.value }
         let growth = steps.reduce(0, +)

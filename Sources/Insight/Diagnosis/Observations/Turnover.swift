@@ -9,16 +9,16 @@ struct Turnover: Sendable {
         let seenAt: Seconds
     }
 
-    /// A connection that stays for longer is no visit.
+    /// A connection that stays open longer than this is not short-lived.
     private static let maxStay: Seconds = 20
     private static let maxVisits = 200
 
     /// The times of the last looks.
     private(set) var looks: [Seconds] = []
     private(set) var visits: [Visit] = []
-    /// What the client of such a connection calls itself, if the broker has ever listed one.
+    /// The name that the client of a short-lived connection gave, if the broker has ever listed one.
     private(set) var clientName: String?
-    /// The connections of the last look. One from the first look has no time.
+    /// The connections seen at the last look. `seenAt` is nil for those that were already open at the first look.
     private var open: [String: (vhost: String?, seenAt: Seconds?)] = [:]
     private var names: [String: String] = [:]
 

@@ -2,14 +2,14 @@ import WarrenBasics
 import WarrenManagementModel
 
 /// The broker does not answer, or refuses the user. Nothing else is known meanwhile.
-struct BrokerUnreachable: Rule {
+struct BrokerUnreachable: ProblemRule {
     static let kind = Problem.Kind.brokerUnreachable
     static let layer = Layer.state
 
     let reason: String
 
-    static func find(in facts: Facts) -> [Finding] {
-        facts.observed.contactFailure.map { [Self(reason: $0).finding(.critical, .broker, lasted: 0)] } ?? []
+    static func find(in facts: Facts) -> [Detection] {
+        facts.observed.contactFailure.map { [Self(reason: $0).detection(.critical, .broker, lasted: 0)] } ?? []
     }
 
     var summary: String { reason }

@@ -2,7 +2,7 @@ import WarrenBasics
 import WarrenManagementModel
 
 /// The links to a federation upstream do not run. They are one problem, however many exchanges and queues have one.
-struct FederationDown: Rule {
+struct FederationDown: ProblemRule {
     static let kind = Problem.Kind.federationDown
     static let layer = Layer.state
     static let needs = [Source.federationLinks]
@@ -11,14 +11,14 @@ struct FederationDown: Rule {
     let resources: [String]
     let error: String?
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         let down = facts.observed.federationLinks.values.filter { $0.ran.duration { !$0 } >= facts.lag }
         return Dictionary(grouping: down) { BrokerObject(.upstream, $0.info.upstream, in: $0.info.vhost) }.map {
             upstream, links in
             let sorted = links.map(\.info).sorted { $0.resource < $1.resource }
             let earlier = facts.problem(kind, of: upstream)?.cause as? Self
             return Self(resources: sorted.map(\.resource), error: sorted.compactMap(\.error).first ?? earlier?.error)
-                .finding(
+                .detection(
                     .warning, upstream,
                     with: sorted.map {
                         BrokerObject($0.type == "queue" ? .queue : .exchange, $0.resource, in: $0.vhost)

@@ -2,7 +2,7 @@ import WarrenBasics
 import WarrenManagementModel
 
 /// A node does not serve clients.
-struct NodeDown: Rule {
+struct NodeDown: ProblemRule {
     static let kind = Problem.Kind.nodeDown
     static let layer = Layer.state
     static let explains: Set<Problem.Kind> = [
@@ -13,22 +13,23 @@ struct NodeDown: Rule {
 
     let node: NodeReport
     let serving, away, nodes: Int
-    /// Whether the broker keeps its definitions in Mnesia, which goes on without a majority. RabbitMQ 4 may do either.
+    /// Whether the broker keeps its definitions in Mnesia, which continues without a majority. RabbitMQ 4 may or may
+    /// not.
     let hasMnesia: Bool
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         let nodes = facts.observed.nodes
         let hasMnesia = facts.observed.broker.map { $0.isRabbitMQ && !$0.capabilities.isAtLeast(4, 0) } == true
         return nodes.filter { $0.state != .running && $0.state != .unknown }.map { node in
             let cause = Self(
                 node: node, serving: nodes.count(where: \.state.isServing), away: nodes.count(where: \.state.isAway),
                 nodes: nodes.count, hasMnesia: hasMnesia)
-            var finding = cause.finding(
+            var detection = cause.detection(
                 [.draining, .stopped, .starting].contains(node.state) ? .warning : .critical,
                 BrokerObject(.node, node.name),
                 lasted: node.since.map { facts.now - $0 } ?? 0)
-            if node.since != nil { finding.isBeginKnown = node.isSinceExact == true }
-            return finding
+            if node.since != nil { detection.isBeginKnown = node.isSinceExact == true }
+            return detection
         }
     }
 
@@ -56,7 +57,8 @@ struct NodeDown: Rule {
     }
 
     var outlook: String? {
-        if node.isSplit == true || hasMnesia && node.state == .cutOff {
+        let mayBeSplit = hasMnesia && node.state == .cutOff
+        if node.isSplit == true || mayBeSplit {
             return
                 "Both sides accept messages for mirrored queues. "
                 + "The side that restarts loses its messages, even with autoheal."

@@ -1,17 +1,17 @@
 import WarrenBasics
 import WarrenManagementModel
 
-/// A node that runs cannot reach others that run.
-struct Partition: Rule {
+/// A running node cannot reach other running nodes.
+struct Partition: ProblemRule {
     static let kind = Problem.Kind.partition
     static let layer = Layer.state
     static let explains = NodeDown.explains
 
     let unreachable: [String]
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         facts.observed.nodes.filter { !$0.unreachable.isEmpty && $0.state == .running }.map {
-            Self(unreachable: $0.unreachable).finding(.critical, BrokerObject(.node, $0.name), lasted: 0)
+            Self(unreachable: $0.unreachable).detection(.critical, BrokerObject(.node, $0.name), lasted: 0)
         }
     }
 

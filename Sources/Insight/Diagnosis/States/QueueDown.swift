@@ -2,7 +2,7 @@ import WarrenBasics
 import WarrenManagementModel
 
 /// The state of a queue says that it does not serve clients.
-struct QueueDown: Rule {
+struct QueueDown: ProblemRule {
     static let kind = Problem.Kind.queueDown
     static let layer = Layer.state
     static let explains: Set<Problem.Kind> = [.noConsumer, .stuckConsumer, .workWaits, .silentPublisher]
@@ -10,14 +10,16 @@ struct QueueDown: Rule {
     let state: String
     let nodes: [String]
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         let down = Set(facts.observed.nodes.filter(\.state.isAway).map(\.name))
-        // A list that has hung shows queues as down when their node is back already.
+        // A request that was delayed can show queues as down after their node has come back.
         let backAt = facts.observed.nodes.filter { $0.state == .running }.compactMap(\.since).max() ?? -.infinity
         let states = facts.observed.nodes.map(\.state)
-        // A node that was frozen answers the request that has waited for it, and takes the others for gone.
-        let mayHaveThawed =
-            states.contains { $0 == .silent || $0 == .unknown } && !states.contains { $0 == .minority || $0 == .cutOff }
+        // A node that was frozen answers the request that was waiting for it, and believes that the other nodes are
+        // gone.
+        let mayBeFrozen = states.contains(.silent) || states.contains(.unknown)
+        let isPartitioned = states.contains(.minority) || states.contains(.cutOff)
+        let mayHaveThawed = mayBeFrozen && !isPartitioned
         return facts.observed.queues.records.values.compactMap { record in
             guard let queue = record.info, !queue.isServing,
                 !down.isEmpty || record.readAt ?? 0 > backAt + facts.lag || facts.isOpen(kind, .queue(queue.id))
@@ -28,7 +30,7 @@ struct QueueDown: Rule {
             let isDoubtful = queue.state == "minority" && !isExplained && !facts.isOpen(kind, .queue(queue.id))
             if isDoubtful, mayHaveThawed || isFirstAnswer { return nil }
             return Self(state: queue.state ?? "", nodes: nodes)
-                .finding(
+                .detection(
                     .critical, .queue(queue.id), with: nodes.filter(down.contains).map { BrokerObject(.node, $0) },
                     lasted: 0)
         }

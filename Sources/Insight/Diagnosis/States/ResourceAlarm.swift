@@ -2,7 +2,7 @@ import WarrenBasics
 import WarrenManagementModel
 
 /// A node is short of memory or disk space, so every node blocks publishers (RabbitMQ, "Memory and Disk Alarms").
-struct ResourceAlarm: Rule {
+struct ResourceAlarm: ProblemRule {
     static let kind = Problem.Kind.alarm
     static let layer = Layer.state
     static let explains: Set<Problem.Kind> = [
@@ -15,15 +15,16 @@ struct ResourceAlarm: Rule {
     let resources: [String]
     /// The names of the clients that have tried to publish.
     let blocked: [String]
-    /// What else helps depends on what holds the bytes, which its effects tell.
+    /// Only how to change the limits. Other remedies depend on what holds the bytes, and come from the problems this
+    /// one explains.
     let remedies: [Remedy]
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         (facts.observed.nodes + facts.observed.alarmed).compactMap { node in
             guard let alarms = node.alarms, !alarms.isEmpty, node.state.isServing else { return nil }
             let blocked = facts.observed.connections.values.map(\.info).filter { $0.state == "blocked" }
             let remedies = alarms.map { ByteUse.raising($0 == "memory" ? .memory : .disk, facts) }
-            return Self(resources: alarms, blocked: blocked.map(\.title).sorted(), remedies: remedies).finding(
+            return Self(resources: alarms, blocked: blocked.map(\.title).sorted(), remedies: remedies).detection(
                 .critical, BrokerObject(.node, node.name), lasted: 0)
         }
     }

@@ -3,7 +3,7 @@ import WarrenManagementModel
 import WarrenTopology
 
 /// A shovel moves nothing.
-struct ShovelStopped: Rule {
+struct ShovelStopped: ProblemRule {
     static let kind = Problem.Kind.shovelStopped
     static let layer = Layer.state
     static let needs = [Source.shovels]
@@ -16,7 +16,7 @@ struct ShovelStopped: Rule {
     let reason: String?
     let pending: Int?
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         facts.observed.shovels.values.compactMap { record in
             let shovel = record.info
             // A shovel that cannot connect is started again and again, so all states but "running" count as one.
@@ -27,7 +27,7 @@ struct ShovelStopped: Rule {
             let queues = ends.filter { $0.isLocal && $0.isQueue }.map(\.id)
             let earlier = facts.problem(kind, of: subject)?.cause as? Self
             return Self(state: shovel.state, reason: shovel.reason ?? earlier?.reason, pending: shovel.pending)
-                .finding(
+                .detection(
                     .warning, subject, with: queues.filter { facts.observed.queues[$0] != nil }.map(BrokerObject.queue),
                     lasted: stopped)
         }
@@ -36,7 +36,7 @@ struct ShovelStopped: Rule {
     private var isBlocked: Bool { state == "blocked" }
 
     var summary: String {
-        // RabbitMQ prints the reason as an Erlang term, a text with its quotes.
+        // RabbitMQ prints the reason as an Erlang term, so a string includes its quotes.
         isBlocked
             ? "the shovel is blocked by its destination"
             : "the shovel is not running" + (reason.map { ": " + $0.replacing("\"", with: "") } ?? "")

@@ -2,7 +2,7 @@ import WarrenBasics
 import WarrenManagementModel
 
 /// The temporary queue of a conversion exists, and no process holds the conversion's lock.
-struct UnfinishedConversion: Rule {
+struct UnfinishedConversion: ProblemRule {
     static let kind = Problem.Kind.unfinishedConversion
     static let layer = Layer.state
     static let explains: Set<Problem.Kind> = [.noConsumer, .workWaits]
@@ -11,14 +11,14 @@ struct UnfinishedConversion: Rule {
     /// In the temporary queue; nil if the broker does not report them yet.
     let messages: Int?
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         facts.observed.queues.records.compactMap { id, record in
             guard ConversionNames.isTemporary(id) else { return nil }
             let names = ConversionNames(id)
             guard facts.observed.queues[names.lock] == nil else { return nil }
             let messages = record.history.last?.total
             return Self(names: names, messages: messages)
-                .finding(messages == 0 ? .warning : .critical, .queue(id), with: [.queue(names.queue)], lasted: 0)
+                .detection(messages == 0 ? .warning : .critical, .queue(id), with: [.queue(names.queue)], lasted: 0)
         }
     }
 

@@ -2,9 +2,9 @@ import WarrenDiagnosis
 import WarrenDrillModel
 import WarrenManagementModel
 
-/// What the state of the cluster demands of the other requests.
+/// How the state of the cluster restricts the monitor's other requests.
 struct Precautions: Equatable, Sendable {
-    /// Every list hangs, so only that of the nodes is requested. Each other request would pile up in the broker.
+    /// Every list stalls, so only the list of nodes is requested. Any other request would pile up in the broker.
     var holdsLists = false
     /// The statistics may count a queue twice.
     var recounts = false
@@ -15,19 +15,20 @@ struct Precautions: Equatable, Sendable {
 /// Follows the nodes and the leaders of queues, and writes ``MonitorState/clusterLog``. Its questions to single nodes
 /// have their own connections, and never wait for the ``Scheduler``.
 struct ClusterWatch: Sendable {
-    /// What it wants to be done after an event.
+    /// What the caller should do after an event.
     struct Plan {
         var questions: [NodeWatch.Question] = []
         var wakeAt: Duration?
-        /// Whether the requests in flight must be given up, and everything be asked anew.
+        /// Whether the requests in flight must be abandoned, and everything requested again.
         var startsOver = false
     }
 
     /// After a partition or a freeze the old and the new leader both report a queue for up to two minutes, and RabbitMQ
     /// 4.3.6 adds them up.
     private static let recountTime = Duration.seconds(150)
-    /// RabbitMQ keeps an answer five times as long as it took (`management_db_cache_multiplier`).
+    /// RabbitMQ caches an answer for five times as long as it took (`management_db_cache_multiplier`).
     private static let cacheFactor = 6
+    /// The state keeps this many of the newest answers of single nodes.
     private static let maxSignals = 128
     /// A list of nodes that takes longer says little about the moment, because the broker may just be busy.
     private static let maxListTime = Duration.seconds(3)
@@ -47,7 +48,7 @@ struct ClusterWatch: Sendable {
     private var nodeWatch: NodeWatch
     /// When a node last reported the members of a queue.
     private var membersReadAt: Duration?
-    /// What the broker has said of itself while its overview hung.
+    /// What the broker reported about itself while its overview was stalled.
     private var identity: EndpointCapabilities?
     private var hasOtherRelease = false
     private var recountUntil = Duration.zero
@@ -59,8 +60,9 @@ struct ClusterWatch: Sendable {
 
     init(endpoints: Int) { nodeWatch = NodeWatch(endpoints: endpoints) }
 
-    /// Warren's own nodes share a process, and record their timeline themselves. A single node at the first of several
-    /// addresses may be a stray one.
+    /// Whether to poll each node individually. That is unnecessary for Warren's own nodes, which share a process and
+    /// record their own timeline. A lone node at the first of several addresses may be a stray one, so the others are
+    /// polled too.
     private func asksNodes(_ contact: Contact) -> Bool {
         guard mayAskNodes, contact.broker?.product == .rabbitMQ else { return false }
         return observer.cluster.nodes.count > 1 || contact.endpointCount > 1 || !replicatedQueues(contact).isEmpty
@@ -89,7 +91,8 @@ struct ClusterWatch: Sendable {
         return awaited.sentAt.map { $0 + NodeWatch.lateAfter + scheduler.link.roundTrip }
     }
 
-    /// Takes the precautions that the cluster needs, turns to a better endpoint, and chooses the questions to single nodes.
+    /// Takes the precautions that the cluster needs, switches to a better endpoint, and chooses the questions to single
+    /// nodes.
     mutating func plan(_ contact: inout Contact, _ scheduler: Scheduler, hasOverview: Bool, at now: Duration) -> Plan {
         var plan = Plan()
         if exchange(&hasOtherRelease, with: false) {
@@ -98,7 +101,7 @@ struct ClusterWatch: Sendable {
         }
         guard mayAskNodes else { return plan }
         let isLate = lateTime(contact, scheduler).map { $0 <= now } == true
-        // While a node is silent, the first overview does not come. Then other requests must tell which node that is.
+        // While a node is silent, the first overview does not arrive, so other requests must identify that node.
         let isUnknown = isLate && contact.broker == nil
         let isFirstLook = hasOverview ? false : isUnknown || contact.isAssuming
         observer.isAsked = isFirstLook || asksNodes(contact)
@@ -120,7 +123,7 @@ struct ClusterWatch: Sendable {
         return plan
     }
 
-    /// Returns whether everything must be asked anew.
+    /// Returns whether everything must be requested again.
     private mutating func takePrecautions(_ contact: inout Contact, hasReplicatedQueues: Bool, at now: Duration) -> Bool
     {
         let cluster = observer.cluster
@@ -169,7 +172,7 @@ struct ClusterWatch: Sendable {
     /// is dropped: the new endpoint sends it again, with a clock that may differ.
     mutating func leaveEndpoint(_ state: inout MonitorState) {
         timelineAskedAt = nil
-        // Where the nodes are asked one by one, their heartbeats tell.
+        // If the nodes are polled individually, their heartbeats show the loss of contact.
         if !observer.isAsked { observer.loseContact() }
         guard state.endpoints.count > 1 else { return }
         state.faults.value = nil
@@ -185,7 +188,7 @@ struct ClusterWatch: Sendable {
 
     // MARK: The watched queues
 
-    /// Nil for the automatic choice.
+    /// Sets the user's choice of queues; nil for the automatic choice.
     mutating func choose(_ queues: [QueueID]?) {
         watchList.choose(queues)
         followWatchList()
@@ -196,7 +199,7 @@ struct ClusterWatch: Sendable {
         followWatchList()
     }
 
-    /// Looks at queues that were read in full.
+    /// Updates the watch list and the known leaders from queues that were read in full.
     mutating func see(_ page: Page<QueueInfo>, askedAt: Duration, _ contact: Contact, _ state: MonitorState) {
         // A stray node has no queues.
         guard !observer.cluster.isDivided, !page.items.isEmpty || observer.cluster.nodes.allSatisfy(\.isServing) else {
@@ -238,7 +241,7 @@ struct ClusterWatch: Sendable {
         return fingerprints.updateValue(fingerprint, forKey: query) == fingerprint
     }
 
-    /// Takes an answer to a request of the scheduler.
+    /// Handles the answer to one of the scheduler's requests.
     mutating func receive(
         _ answer: Answer, askedAt: Duration, _ contact: Contact, _ state: inout MonitorState, at now: Duration
     ) {
@@ -261,7 +264,7 @@ struct ClusterWatch: Sendable {
         }
     }
 
-    /// Takes the answer of a single node.
+    /// Handles the answer of a single node.
     mutating func hear(
         _ question: NodeWatch.Question, _ answer: NodeWatch.Answer, _ state: inout MonitorState, at now: Duration
     ) {
@@ -331,7 +334,7 @@ struct ClusterWatch: Sendable {
         if state.cluster.nodes != before { watchAffectedQueues(state) }
     }
 
-    /// Puts new counts into the old rows.
+    /// Updates the counts in the existing rows of queues.
     private func keep(depths entries: [QueueCounts.Entry], _ state: inout MonitorState, at now: Duration) {
         guard observer.cluster.hasHangingLists, var page = state.queues.value else { return }
         let counts = Dictionary(entries.filter { $0.ready != nil }.map { ($0.id, $0) }) { $1 }
@@ -360,7 +363,7 @@ struct ClusterWatch: Sendable {
         guard case .list(let listed, _, _) = list, !state.recordsTimeline else { return }
         let recent = time.clamped(to: time.upperBound - Self.maxListTime...time.upperBound)
         guard mayAskNodes, contact.broker?.product == .rabbitMQ, listed.count > 1 || asksNodes(contact) else {
-            // There is no other witness, so this one counts, however slow it is.
+            // This list is the only evidence, so it counts however slow it was.
             return record(list, by: state.overview.value?.node ?? state.endpoint, during: recent, &state)
         }
         guard recent == time else { return }

@@ -2,14 +2,15 @@ import WarrenBasics
 import WarrenDiagnosis
 import WarrenManagementModel
 
-/// Decides which node to ask what, and when. A pure state machine beside the ``Scheduler``, whose limits do not hold it back.
+/// Decides which node to ask what, and when. A pure state machine beside the ``Scheduler``, whose limits do not hold it
+/// back.
 ///
 /// - Every node gets a heartbeat each second: at its own URL, or else at the address that its listener gives.
-/// - In calm, one node a second is asked for the members of as few quorum queues as have a member on every node. Without such
-///   queues, each node is asked for its list of nodes every 5 s.
+/// - While all is well, one node per second is asked for the members of a few quorum queues that together cover every
+///   node. Without such queues, each node is asked for its list of nodes every 5 s.
 /// - After a change, or while an answer is late, every node is asked for both, and Raft's terms show the elections.
-/// - One question of each kind to each node is in flight at most. Where it is not known who answers, a late question may
-///   have gone to the silent node itself, so others follow.
+/// - At most one question of each kind is in flight to each node. If it is not known which node answers at an address,
+///   a late question may have gone to the silent node itself, so more are sent.
 struct NodeWatch: Sendable {
     /// One question, to the endpoint with this index.
     struct Question: Hashable, Sendable {
@@ -29,7 +30,7 @@ struct NodeWatch: Sendable {
 
         let kind: Kind
         let endpoint: Int
-        /// Above 0 for a question beside a late one of the same kind.
+        /// Above 0 for a question that is sent while an earlier one of the same kind is late.
         var extra = 0
         var queues: [QueueID] = []
         var nodes: [String] = []
@@ -43,7 +44,7 @@ struct NodeWatch: Sendable {
         case depths([QueueCounts.Entry])
         case identity(EndpointCapabilities)
         case nodes([NodeInfo])
-        /// The endpoint gave no answer, or with nil has none of this kind.
+        /// The request failed. The error is nil if the endpoint does not support this kind of question.
         case failed(EndpointError?)
     }
 
@@ -96,6 +97,21 @@ struct NodeWatch: Sendable {
     private static let interval = Duration.seconds(1)
     /// The interval while an election is awaited, and for heartbeats in the first seconds after a change.
     private static let shortInterval = Duration.milliseconds(200)
+    /// How long the short interval is used after a change.
+    private static let shortIntervalTime = Duration.milliseconds(1_500)
+    /// How often a node is asked for its list of nodes while all is well. Reports of members that cover all nodes need
+    /// fewer.
+    private static let calmListInterval = (usual: Duration.seconds(5), withMembers: Duration.seconds(30))
+    /// The pause before asking again which node is behind a URL, until it has named one.
+    private static let unnamedSiteRetry = Duration.seconds(5)
+    /// The pause after the broker has crashed on a request for members.
+    private static let crashRetry = Duration.seconds(3)
+    /// The pause after a broker had no members or no list of nodes to report.
+    private static let unsupportedRetry = Duration.seconds(5)
+    /// Metrics are requested at intervals of at least this many times their reply time.
+    private static let metricsCostFactor = 5
+    /// At most this many quorum queues are tried in search of one whose members can be read.
+    fileprivate static let maxQueuesTried = 5
     /// An answer that takes this much longer than the round trip probably waits for a silent node.
     static let lateAfter = Duration.milliseconds(500)
     /// How long every node is asked after a change.
@@ -103,10 +119,11 @@ struct NodeWatch: Sendable {
     /// The pause after a question that a node cannot answer, and between two questions for the node behind a URL.
     private static let longPause = Duration.seconds(60)
 
+    /// At most this many questions are sent to a single address in addition to a late one.
     private static let maxExtra = 7
-    /// So many questions of one kind follow each other as soon as the one before is late.
+    /// Up to this many questions of one kind are sent in quick succession, each as soon as the previous one is late.
     private static let maxQuickQuestions = 4
-    /// A single address may be that of a load balancer, until so many answers in a row have named one node.
+    /// A single address may be a load balancer until this many answers in a row have named the same node.
     private static let trustAfter = 6
 
     private var sites: [Site]
@@ -123,7 +140,8 @@ struct NodeWatch: Sendable {
     /// The node behind an endpoint; nil if that is not known.
     func node(at endpoint: Int) -> String? {
         let site = sites[endpoint]
-        return site.isShared || sites.count == 1 && site.answers < Self.trustAfter ? nil : site.node
+        let mayBeBalancer = sites.count == 1 && site.answers < Self.trustAfter
+        return site.isShared || mayBeBalancer ? nil : site.node
     }
 
     /// The questions that wait at the management API of an endpoint. The others have gone to a neighbour or to Prometheus.
@@ -142,7 +160,8 @@ struct NodeWatch: Sendable {
         return reached.contains(neighbour) ? neighbour : nil
     }
 
-    /// Notes the node that has answered at an endpoint. Returns the node that was wrongly taken for its only one.
+    /// Records which node answered at an endpoint. If several nodes turn out to share it, returns the node that was
+    /// wrongly assumed to be the only one.
     mutating func identify(_ node: String?, at endpoint: Int) -> String? {
         let known = self.node(at: endpoint)
         if sites[endpoint].node != nil, sites[endpoint].node != node { sites[endpoint].isShared = true }
@@ -160,7 +179,7 @@ struct NodeWatch: Sendable {
         }
     }
 
-    /// A question has its answer. Returns when it was asked.
+    /// Records the answer to a question, and returns when the question was asked.
     mutating func finish(_ question: Question, _ answer: Answer, at now: Duration) -> Duration {
         var slot = slots[Lane(question)] ?? Slot()
         let askedAt = slot.askedAt ?? now
@@ -170,14 +189,14 @@ struct NodeWatch: Sendable {
         case (.heartbeat(let neighbour?), .heartbeat(let heartbeat)):
             if heartbeat == .answers { reached.insert(neighbour) }
             if !reached.contains(neighbour) { slot.notBefore = now + Self.longPause }
-        // With many quorum queues the metrics cost the broker much.
-        case (_, .terms), (_, .depths): slot.notBefore = askedAt + (now - askedAt) * 5
+        // With many quorum queues, the metrics are expensive for the broker.
+        case (_, .terms), (_, .depths): slot.notBefore = askedAt + (now - askedAt) * Self.metricsCostFactor
         case (_, .members): getsMembers = true
         // Each such answer writes a crash report to the broker's log.
         case (.members, .failed(.server(500, _)?)):
             getsMembers = false
-            slot.notBefore = now + .seconds(3)
-        case (.members, .failed(nil)), (.nodes, .failed(.notFound?)): slot.notBefore = now + .seconds(5)
+            slot.notBefore = now + Self.crashRetry
+        case (.members, .failed(nil)), (.nodes, .failed(.notFound?)): slot.notBefore = now + Self.unsupportedRetry
         case (.terms, .failed): slot.notBefore = now + Self.alertTime
         case (_, .failed(.unauthorized?)), (_, .failed(.forbidden?)), (_, .failed(.throttled?)):
             slot.notBefore = now + PollingLimits.refusedRetry
@@ -192,7 +211,7 @@ struct NodeWatch: Sendable {
         var plan = Plan(now: now, wake: now + Self.interval)
         let cluster = situation.cluster
         let sinceChange = situation.changedAt.map { now - $0 } ?? Self.longPause
-        let pace = sinceChange < .milliseconds(1_500) ? Self.shortInterval : Self.interval
+        let pace = sinceChange < Self.shortIntervalTime ? Self.shortInterval : Self.interval
         for question in heartbeats { ask(question, every: pace, &plan) }
         let open = sites.indices.filter { index in
             node(at: index).flatMap { cluster.contacts[$0]?.heartbeat } ?? .answers == .answers
@@ -204,7 +223,14 @@ struct NodeWatch: Sendable {
             guard !cluster.hasHangingLists, !cluster.nodes.isEmpty else { continue }
             let site = sites[index]
             let isKnown = site.isShared || node(at: index) != nil
-            let interval = isKnown ? Self.longPause : site.node == nil ? .seconds(5) : Self.shortInterval
+            let interval =
+                if isKnown {
+                    Self.longPause
+                } else if site.node == nil {
+                    Self.unnamedSiteRetry
+                } else {
+                    Self.shortInterval
+                }
             ask(Question(kind: .site, endpoint: index), every: interval, &plan)
         }
         let waiting = slots.filter { [.members, .nodes].contains($0.key.kind) && $0.value.isOpen }.compactMap(
@@ -220,7 +246,7 @@ struct NodeWatch: Sendable {
             let queues = nextQueues(situation, at: index, isElecting: isElecting)
             let covered = Set(queues.flatMap(\.members) + [node(at: index)].compactMap { $0 })
             let coversAll = getsMembers && !queues.isEmpty && covered.isSuperset(of: cluster.nodes.map(\.name))
-            let calm: Duration = coversAll ? .seconds(30) : .seconds(5)
+            let calm = coversAll ? Self.calmListInterval.withMembers : Self.calmListInterval.usual
             askBesideLate(Question(kind: .nodes, endpoint: index), every: isAlert ? pace : calm, &plan)
             if let last = membersAskedAt, !isAlert, now < last + Self.interval {
                 plan.wake = min(plan.wake, last + Self.interval)
@@ -237,8 +263,9 @@ struct NodeWatch: Sendable {
         }
         queuesAskedAt = queuesAskedAt.filter { id, _ in situation.queues.contains { $0.id == id } }
         let running = cluster.nodes.filter { $0.state == .running }.map(\.name)
-        if !situation.queues.isEmpty, isElecting || (isLate && !cluster.hasHangingLists) {
-            // A majority elects, so one of any two nodes that run soon knows the new term.
+        let mayBeAboutToElect = isLate && !cluster.hasHangingLists
+        if !situation.queues.isEmpty, isElecting || mayBeAboutToElect {
+            // An election takes a majority, so one of any two running nodes soon knows the new term.
             for node in running.prefix(2) {
                 ask(Question(kind: .terms(node: node), endpoint: situation.endpoint), every: Self.shortInterval, &plan)
             }
@@ -270,7 +297,7 @@ struct NodeWatch: Sendable {
         return true
     }
 
-    /// Where it is not known who answers, a question is also asked while earlier ones wait.
+    /// Like `ask`, but if it is not known which node answers, also asks while earlier questions are still open.
     @discardableResult
     private mutating func askBesideLate(_ question: Question, every interval: Duration, _ plan: inout Plan) -> Bool {
         guard node(at: question.endpoint) == nil else { return ask(question, every: interval, &plan) }
@@ -305,8 +332,9 @@ struct NodeWatch: Sendable {
         slots[Lane(Question(kind: kind, endpoint: endpoint))]?.askedAt ?? .seconds(-1)
     }
 
-    /// The queue that has waited longest, during an election among those without a leader, and then others until every node has
-    /// a member. Behind a load balancer each answer may come from another node, so that they could not be joined.
+    /// The queues whose members to request next. The first is the one that has waited longest, among those without a
+    /// leader during an election. Others are added until every node is covered, except behind a load balancer, where
+    /// each answer may come from a different node.
     private func nextQueues(_ situation: Situation, at endpoint: Int, isElecting: Bool) -> [QueueLeadership] {
         let waiting = situation.queues.sorted {
             queuesAskedAt[$0.id] ?? .seconds(-1) < queuesAskedAt[$1.id] ?? .seconds(-1)
@@ -320,7 +348,8 @@ struct NodeWatch: Sendable {
 }
 
 extension Array {
-    /// Few of the queues that together have a member on every node on which any of them has one. Earlier ones are preferred.
+    /// A small set of these queues that covers every node on which any of them has a member. Earlier queues are
+    /// preferred.
     ///
     /// - Parameter covered: The nodes that need no further queue.
     func covering(_ members: (Element) -> [String], beside covered: [String] = []) -> [Element] {
@@ -372,7 +401,7 @@ extension NodeWatch.Question {
                     return try NodeWatch.Answer(joining: Array(zip(queues, results)))
                 }
                 // Prometheus also names the queues of vhosts that are closed to the user, so one of each is tried.
-                for queue in await endpoint.quorumQueues().uniqued(on: \.vhost.exact).prefix(5) {
+                for queue in await endpoint.quorumQueues().uniqued(on: \.vhost.exact).prefix(NodeWatch.maxQueuesTried) {
                     do throws(EndpointError) {
                         let members = try await endpoint.members(of: queue)
                         if members.count > 1 { return .members([queue: members]) }

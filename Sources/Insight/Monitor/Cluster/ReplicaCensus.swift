@@ -4,14 +4,14 @@ package import WarrenManagementModel
 
 /// The queues of a broker with the nodes that hold them, as the evidence for a ``StopCheck``.
 package struct ReplicaCensus: Sendable {
-    /// So many statuses are asked for at once.
+    /// This many statuses are requested at once.
     private static let concurrency = 4
 
     /// The queues as they were listed.
     package let queues: [QueueInfo]
     /// What the members of some quorum queues have reported of themselves.
     let statuses: [QueueLeadership]
-    /// The quorum queues for which the broker has given no such report, although it was asked.
+    /// The quorum queues for which the broker did not return such a report when asked.
     let unverified: [QueueID]
     /// Which queues are missing, as a clause; nil if it has every queue of the broker.
     package let omission: String?

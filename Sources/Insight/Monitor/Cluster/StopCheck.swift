@@ -35,14 +35,14 @@ package struct StopCheck: Hashable, Sendable {
         package var awaitsData = false
     }
 
-    /// How old the list of queues may be, however seldom it is read.
+    /// The maximum age of the list of queues, however rarely it is read.
     private static let maxAge = Duration.seconds(20)
     /// A list shows a change of the nodes this much later.
     private static let listDelay = Duration.seconds(5)
-    /// A node that has failed is relied on again after this time for each of its recent failures, milliseconds.
-    private static let probation = 60_000.0
-    /// Failures are recent for this long, milliseconds.
-    private static let memory = 600_000.0
+    /// A node that has failed is trusted again after this time for each of its recent failures.
+    private static let probation: Milliseconds = 60_000
+    /// A failure counts as recent for this long.
+    private static let memory: Milliseconds = 600_000
 
     /// What stopping the node would do. A member that has not caught up counts as missing.
     package let impact: FaultImpact
@@ -109,7 +109,8 @@ package struct StopCheck: Hashable, Sendable {
         return Objection(answer: .wait, reason: "\(reason), until \(returning.name) has caught up")
     }
 
-    /// A node that has just been frozen or cut off is likely to be so again. One restart is no failure, because it may be planned.
+    /// Objects if another node was recently frozen or cut off, because that is likely to recur. A single restart does
+    /// not count, because it may have been planned.
     private static func unsteadiness(beside node: String, _ log: ClusterLog) -> Objection? {
         for other in log.nodes where other.name != node && other.isServing {
             let recent = log.periods(ofNode: other.name).filter { log.now - $0.until < memory }
@@ -156,7 +157,7 @@ package struct StopCheck: Hashable, Sendable {
         }
     }
 
-    /// What keeps a census from showing where every queue is now.
+    /// Why a census may not show where every queue is now; nil if it does.
     private static func gap(in census: Sample<ReplicaCensus>, _ state: MonitorState) -> Objection? {
         if state.cluster.hasHangingLists {
             return Objection(answer: .unknown, reason: "the broker cannot list objects while it waits for a node")
@@ -221,7 +222,8 @@ extension ReplicaCensus {
     /// The queues, each with only those members online that have caught up.
     fileprivate var placedQueues: [QueueInfo] {
         let reported = Dictionary(statuses.filter { !$0.replicas.isEmpty }.map { ($0.id, $0) }) { $1 }
-        // The list has every node that runs as online. If one of its members is behind, those without a status may be too.
+        // The list shows every running node as online. If one member on a node is behind, its members without a status
+        // may be too.
         let behind = Set(reported.values.flatMap { Set($0.members).subtracting($0.caughtUp) })
         return queues.map { listed in
             var queue = listed

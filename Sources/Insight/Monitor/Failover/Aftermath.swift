@@ -2,7 +2,7 @@ import WarrenBasics
 import WarrenDiagnosis
 import WarrenManagementModel
 
-/// What is not as it was before the last incident.
+/// What has not returned to the way it was before the last incident.
 package struct Aftermath: Hashable, Sendable, Codable {
     /// Whole sentences: the clients and consumers that have not returned, the queues without publishes, and uneven leaders.
     package internal(set) var findings: [String] = []
@@ -31,7 +31,7 @@ struct AftermathWatch: Sendable {
             readings = readings.suffix(AftermathWatch.maxReadings - 1) + [(now, value())]
         }
 
-        /// The last two readings before a time. What only one of them has may have ended by itself.
+        /// The last two readings before a time. Something that appears in only one of them may have ended by itself.
         func pair(before time: Seconds) -> [Value] { readings.filter { $0.at <= time }.suffix(2).map(\.value) }
     }
 
@@ -43,14 +43,17 @@ struct AftermathWatch: Sendable {
         var mostLed = 0
     }
 
+    /// The minimum time between two kept readings.
     private static let spacing: Seconds = 9
     private static let maxReadings = 12
     /// Clients need this long to reconnect, and the broker's statistics to show it.
     private static let grace: Seconds = 15
-    /// After this time, a missing client is no longer put down to the incident.
+    /// After this time, a missing client is no longer attributed to the incident.
     private static let lifetime: Seconds = 900
-    /// Leaders need rebalancing if one node has this many more than its share, and a quarter more.
+    /// Leaders need rebalancing if one node exceeds its fair share by both this many queues and this factor.
     private static let excess = (queues: 2, factor: 1.25)
+    /// The clocks of the log and of the monitor drift apart, so the time of one incident may vary by this much.
+    private static let clockTolerance: Seconds = 1
 
     private var uses = Trail<Use>()
     private var connections = Trail<[String: Int]>()
@@ -77,7 +80,7 @@ struct AftermathWatch: Sendable {
             guard isDue, connectionsBefore != nil else { return }
             let present = Self.clients(of: list)
             awaitedClients = awaitedClients.filter { present[$0.key] ?? 0 < $0.value }
-            // A client that had only just connected is not named as missing, but without it not all are back.
+            // A client that had only just connected is not named as missing, but not all clients are back until it is.
             let isUndecided =
                 awaitedClients.isEmpty && missingClients != [] && present.values.reduce(0, +) < connectionsBefore ?? 0
             missingClients = isUndecided ? nil : awaitedClients.keys.sorted()
@@ -89,14 +92,17 @@ struct AftermathWatch: Sendable {
     mutating func evaluate(_ state: MonitorState, at now: Seconds) -> Aftermath {
         let log = state.clusterLog
         let times = log.incidents.last.map { incident in
-            [incident.earliest, incident.at].map { log.wallClock(at: $0) - state.wallClock }
+            (
+                earliest: log.wallClock(at: incident.earliest) - state.wallClock,
+                seen: log.wallClock(at: incident.at) - state.wallClock
+            )
         }
-        guard let times, now - times[1] < Self.lifetime else {
+        guard let times, now - times.seen < Self.lifetime else {
             incident = nil
             return Aftermath()
         }
-        // The clocks of the log and of the monitor drift apart by milliseconds.
-        if abs(times[1] - (incident?.upperBound ?? -.infinity)) > 1 { begin(min(times[0], times[1])...times[1]) }
+        let isNewIncident = abs(times.seen - (incident?.upperBound ?? -.infinity)) > Self.clockTolerance
+        if isNewIncident { begin(min(times.earliest, times.seen)...times.seen) }
         var aftermath = Aftermath()
         if let missing = missingClients, !missing.isEmpty {
             let verb = missing.count == 1 ? "has" : "have"
@@ -108,7 +114,7 @@ struct AftermathWatch: Sendable {
         return aftermath
     }
 
-    /// What an earlier incident has left missing is still awaited.
+    /// Starts following a new incident. Anything still missing from an earlier incident continues to be awaited.
     private mutating func begin(_ times: ClosedRange<Seconds>) {
         if incident == nil {
             awaited = Use()

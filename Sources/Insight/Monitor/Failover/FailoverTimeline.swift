@@ -64,8 +64,10 @@ package struct FailoverTimeline: Hashable, Sendable {
         package var event: ClusterTimeline.Event
     }
 
-    /// So much is shown of an incident that has interrupted nothing, milliseconds.
-    fileprivate static let leastSpan = 300.0
+    /// The time that is shown of an incident that interrupted nothing.
+    fileprivate static let leastSpan: Milliseconds = 300
+    /// Up to this much time between two polls is drawn as part of an adjacent period without a leader.
+    fileprivate static let pollSlack: Milliseconds = 3_000
 
     /// The time range that is shown.
     package var window: FailoverWindow
@@ -78,8 +80,8 @@ package struct FailoverTimeline: Hashable, Sendable {
     package var focus: QueueID?
     /// The watched queues.
     package var queues: [QueueLine]
-    /// The events. Around an incident from shortly before the incident on, oldest first; in a live window newest first, because the
-    /// reader looks for the newest.
+    /// The events. Around an incident they start shortly before it, oldest first. In a live window they are newest
+    /// first.
     package var events: [EventLine]
     /// The counts of Warren's own clients; nil if none run.
     package var clients: ClusterTimeline.Clients?
@@ -93,10 +95,16 @@ package struct FailoverTimeline: Hashable, Sendable {
     /// Whether every watched queue confirms again.
     package var hasRecovered: Bool { queues.allSatisfy(\.outage.isOver) }
 
-    /// Creates a timeline of `width` cells. `incident`: the incident to show, by default the newest. `isLive`: shows the last
-    /// seconds instead. `focus`: the queue that the lanes show, by default the replicated queue watched longest.
-    /// `shift`: moves the window later, or earlier if negative, milliseconds. `showsRepair`: the window shows the whole course
-    /// of the incident, and not only its first moment.
+    /// Creates a timeline from the log of a cluster.
+    ///
+    /// - Parameters:
+    ///   - recording: The log.
+    ///   - width: The number of cells.
+    ///   - chosen: The incident to show; by default the newest.
+    ///   - isLive: Shows the last few seconds instead of an incident.
+    ///   - wanted: The queue that the lanes show; by default the log's `defaultFocus`.
+    ///   - shift: Moves the window later by this many milliseconds, or earlier if negative.
+    ///   - showsRepair: Shows the whole course of the incident, and not only its first moment.
     package init(
         _ recording: ClusterLog, width: Int, incident chosen: Incident? = nil, isLive: Bool = false,
         focus wanted: QueueID? = nil, shift: Double = 0, showsRepair: Bool = false
@@ -166,7 +174,7 @@ extension FailoverTimeline.QueueLine {
         isInMinority = queue.isInMinority
         let spans = recording.periods(of: queue)
         var outage = outage
-        // Between slow publishes a short election makes no pause, but the broker's own events have timed it.
+        // A short election may fall between two slow publishes and cause no pause, but the broker's own events time it.
         if outage == .none, !recording.isPolled, let incident,
             let found = spans.first(where: {
                 $0.from >= incident.earliest && $0.from < incident.at + FailoverWindow.after
@@ -198,14 +206,16 @@ extension FailoverTimeline.QueueLine {
             let to = window.time(of: place) + window.cell
             if gaps.contains(where: { $0.from <= time && time <= $0.until }) { return nil }
             if let span = spans.last(where: { $0.begin.earliest < to && ($0.end?.at ?? now) > from }) {
-                // A few seconds between two looks are drawn as part of it.
-                return span.from - 3_000 < to && from < max(span.from, span.until) + 3_000 ? true : nil
+                let slack = FailoverTimeline.pollSlack
+                return span.from - slack < to && from < max(span.from, span.until) + slack ? true : nil
             }
             guard time >= known else { return nil }
             guard let seen = queue.leaders.last(where: { $0.from <= time }), seen.leader == nil else { return isUnseen }
             if recording.isPolled { return isUnseen ? true : nil }
-            // An event tells of the new leader more exactly than the next answer does.
-            return isUnseen || !spans.contains { $0.end.map { seen.from < $0.at && $0.at <= time } ?? false }
+            if isUnseen { return true }
+            // An event dates the new leader more precisely than the next answer does.
+            let hasNewLeader = spans.contains { span in span.end.map { seen.from < $0.at && $0.at <= time } ?? false }
+            return !hasNewLeader
         }
         wasDown = recording.wasDown(queue, after: incident)
         if wasDown { downTime = spans.last { $0.state == .down }.map(FailoverTimeline.Span.init) }

@@ -15,8 +15,13 @@ package struct FailoverWindow: Hashable, Sendable {
     private static let leastRecovery = 250.0
     /// Before and after a long incident, this share of its length is shown.
     private static let leadShare = 0.2
-    /// Cells are not narrower than this share of the time between two polls. Heartbeats are so much closer after a change.
+    /// Cells are at least this share of the time between two polls. After a change, heartbeats are that much closer
+    /// together.
     private static let finestShare = 0.2
+    /// A coarser precision than this does not widen the cells any further.
+    private static let maxPrecision: Milliseconds = 1_000
+    /// A live window covers at least this many times the precision.
+    private static let minLivePolls = 30.0
 
     /// Time of the beginning of the first cell.
     package var start: Double
@@ -49,7 +54,8 @@ package struct FailoverWindow: Hashable, Sendable {
         }
         cell =
             Self.zooms.first {
-                $0 >= min(precision, 1_000) * Self.finestShare && $0 * Double(count - cellsBefore($0)) >= wanted
+                $0 >= min(precision, Self.maxPrecision) * Self.finestShare
+                    && $0 * Double(count - cellsBefore($0)) >= wanted
             }
             ?? Self.zooms[Self.zooms.count - 1]
         let places = cellsBefore(cell)
@@ -62,7 +68,7 @@ package struct FailoverWindow: Hashable, Sendable {
     /// A window that ends now: the last two seconds, or 30 times the precision if that is longer.
     init(until now: Double, count: Int, precision: Double) {
         let count = max(1, count)
-        let span = max(Self.before + Self.after, precision * 30)
+        let span = max(Self.before + Self.after, precision * Self.minLivePolls)
         cell = Self.zooms.first { $0 * Double(count) >= span } ?? Self.zooms[Self.zooms.count - 1]
         origin = (now / ConfirmTrack.width).rounded(.down) * ConfirmTrack.width
         start = origin - Double(count) * cell

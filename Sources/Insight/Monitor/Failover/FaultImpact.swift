@@ -100,7 +100,8 @@ private struct Reach: Hashable {
     mutating func cut(_ one: String, _ other: String) { cuts.insert([one, other]) }
 
     func reaches(_ one: String, _ other: String) -> Bool {
-        alive.contains(one) && alive.contains(other) && (one == other || !cuts.contains([one, other]))
+        guard alive.contains(one), alive.contains(other) else { return false }
+        return one == other || !cuts.contains([one, other])
     }
 
     func reachesMajority(_ node: String, of members: [String]) -> Bool {

@@ -64,7 +64,8 @@ struct LaneHistory {
         }
         phases.sort { $0.from < $1.from }
         if periods.first?.state == .starting { phases.insert((-.infinity, .down), at: 0) }
-        // If no event explains the state now, one is missing. An isolated node of Warren's own runs until it notices.
+        // If no event explains the current state, one is missing. An isolated Warren node keeps running until it
+        // notices.
         let now = phase(node.state)
         let last = phases.last?.phase ?? .other
         if last != now, last != .cutOff || now != .other { phases.append((phases.isEmpty ? -.infinity : log.now, now)) }

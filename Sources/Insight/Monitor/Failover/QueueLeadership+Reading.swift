@@ -2,7 +2,9 @@ import WarrenDiagnosis
 import WarrenManagementModel
 
 extension QueueLeadership {
-    /// Requests the queues one after the other. A deleted queue is left out. Throws any other error.
+    /// Requests the queues one after another. A deleted queue is left out.
+    ///
+    /// - Throws: Any error of the endpoint other than `notFound`.
     static func ask(_ endpoint: any Inspecting, about queues: [QueueID]) async throws(EndpointError)
         -> [QueueLeadership]
     {
@@ -18,7 +20,7 @@ extension QueueLeadership {
         return answers
     }
 
-    /// A listed queue with what its members report, if the broker tells.
+    /// A listed queue together with what its members report, if the broker provides that.
     static func ask(_ endpoint: any Inspecting, aboutListed queue: QueueInfo) async throws(EndpointError)
         -> QueueLeadership
     {
@@ -41,7 +43,7 @@ extension QueueLeadership {
         } catch .forbidden {
             return []
         } catch .server(500, _) {
-            // RabbitMQ 3.13.7 and 4.2.5 answer so while the node of a member is away.
+            // RabbitMQ 3.13.7 and 4.2.5 respond with this while a member's node is unavailable.
             return []
         }
     }

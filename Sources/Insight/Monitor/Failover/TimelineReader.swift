@@ -3,6 +3,9 @@ import WarrenManagementModel
 
 /// Reads the timeline of one endpoint, whose watch list this console may share with others.
 final class TimelineReader: Sendable {
+    /// A request reaches back this much further than necessary, because a busy machine may delay it.
+    private static let marginSeconds = 4
+
     /// The queues that this console last wanted the endpoint to watch.
     private let lastWanted = Mutex<[QueueID]?>(nil)
 
@@ -14,8 +17,7 @@ final class TimelineReader: Sendable {
         guard let endpoint = source as? any TimelineRecording else {
             throw .refused("the timeline", reason: "\(source.address) does not record one")
         }
-        // 4 s more, because a busy machine may delay the request.
-        let missed = sinceKept.map { Int($0.components.seconds) + 4 } ?? ClusterTimeline.secondsMax
+        let missed = sinceKept.map { Int($0.components.seconds) + Self.marginSeconds } ?? ClusterTimeline.secondsMax
         let seconds = min(missed, ClusterTimeline.secondsMax)
         var answer = try await endpoint.timeline(seconds: seconds)
         let told = lastWanted.withLock { $0 }

@@ -6,11 +6,13 @@ package import WarrenManagementModel
 /// chose none, the replicated queues with the most traffic follow, and some classic ones. A queue that the user added
 /// always keeps its place.
 struct WatchList: Hashable, Sendable {
-    /// The choice is made anew for this many queue lists with traffic, because the first rates arrive one by one.
+    /// The choice is made again for this many queue lists with traffic, because the first rates arrive one by one.
     static let settling = 5
-    /// If a queue with publishes is watched for this long without a confirm, its publishers use no confirms: its
-    /// timeline would be empty. Milliseconds.
-    static let silence = 5_000.0
+    /// If a queue with publishes has no confirm for this long, its publishers do not use confirms, and its timeline
+    /// would be empty.
+    static let silence: Milliseconds = 5_000
+    /// A queue on another node is preferred if its rate is at least 1/`spreadFactor` of the busiest queue's.
+    private static let spreadFactor = 10.0
     /// Above this number of leaders and rates, only those of listed or watched queues are kept. A console that
     /// shows a part of the queues does not learn which ones are gone.
     static let maxRemembered = 20_000
@@ -29,7 +31,7 @@ struct WatchList: Hashable, Sendable {
     /// The leader of each queue while all nodes were up.
     private var leaders: [QueueID: String] = [:]
     private var offered: [QueueID] = []
-    /// Quorum queues that together have a member on every node, so that their statuses tell of the whole cluster.
+    /// Quorum queues that together have a member on every node, so that their statuses cover the whole cluster.
     private var witnesses: [QueueID] = []
     /// The last publish rate above 0 of each queue, per second. A queue whose node is down reports no rate.
     private var rates: [QueueID: Double] = [:]
@@ -80,13 +82,15 @@ struct WatchList: Hashable, Sendable {
             let id = listed[place].id
             let leader = listed[place].leader ?? listed[place].node
             if down.isEmpty, leaders[id] != leader { leaders[id] = leader }
-            if listed[place].isDown || !down.isEmpty && (leaders[id] ?? leader).map(down.contains) == true {
+            let hasLostLeader = !down.isEmpty && (leaders[id] ?? leader).map(down.contains) == true
+            if listed[place].isDown || hasLostLeader {
                 lost.append(listed[place])
             }
         }
         let ids = Set(lost.map(\.id))
-        // For a while after its node is back, a queue may still be listed as down. That is no new incident.
-        if ids.isEmpty || down.isEmpty && ids.isSubset(of: hit) { return }
+        // A queue may still be listed as down for a while after its node is back. That is not a new incident.
+        let isEarlierIncident = down.isEmpty && ids.isSubset(of: hit)
+        if ids.isEmpty || isEarlierIncident { return }
         followed = ids.intersection(queues)
         lost.sort { $0.id < $1.id }
         // Queues that are stopped come first: the other replicated queues elect a new leader.
@@ -129,12 +133,14 @@ struct WatchList: Hashable, Sendable {
         let isSettling = candidates.contains { $0.traffic > 0 } && listsWithTraffic < Self.settling
         if isSettling { listsWithTraffic += 1 }
         func isUseful(_ id: QueueID) -> Bool { rates[id] != nil && !silent.contains(id) }
-        let isReplaced = candidates.contains {
+        let hasBetterCandidate = candidates.contains {
             $0.traffic > 0 && !silent.contains($0.id) && !offered.contains($0.id)
         }
-        // Choose anew while the first rates arrive: before that, no queue seems to have traffic.
         let kept = offered.filter { id in
-            !listed.contains(id) || !(isSettling || (isReplaced && !isUseful(id)))
+            guard listed.contains(id) else { return true }
+            // Choose again while the first rates arrive, because until then no queue appears to have traffic.
+            if isSettling { return false }
+            return !hasBetterCandidate || isUseful(id)
         }
         guard kept.count < places else { return }
         let next = kept + best(candidates, beside: kept)
@@ -167,7 +173,8 @@ struct WatchList: Hashable, Sendable {
         var rest = alone + replicated.filter { silent.contains($0.id) }
         while room > 0, !rest.isEmpty {
             let elsewhere = rest.firstIndex { queue in
-                hasConfirmedTraffic(queue) && rate(queue) * 10 >= top && queue.node.map { !nodes.contains($0) } ?? false
+                hasConfirmedTraffic(queue) && rate(queue) * Self.spreadFactor >= top
+                    && queue.node.map { !nodes.contains($0) } ?? false
             }
             let next = rest.remove(at: elsewhere ?? 0)
             if let node = next.node { nodes.insert(node) }

@@ -134,7 +134,7 @@ package struct History: Sendable {
         return sample
     }
 
-    /// Returns the statistics of the queue if they have got rates. Without that, a long list is not copied.
+    /// Returns the queue's statistics only if rates were filled in, so that a long list is otherwise not copied.
     private mutating func record(_ sample: QueueInfo, at time: Duration, mayAmend: Bool) -> MessageStats? {
         guard !isFull || queues[sample.id] != nil else { return nil }
         queueUpdates += 1
@@ -181,7 +181,7 @@ private struct QueueHistory: Sendable {
         add(point, of: sample, at: time, mayAmend: true)
     }
 
-    /// - Parameter pastReady: At the distances of ``KeptCounters``, the newest first.
+    /// - Parameter pastReady: Samples that are ``KeptCounters/step`` seconds apart, newest first.
     mutating func record(pastReady: [Int], at now: Duration) {
         guard let first = points.first else { return }
         let step = Duration.seconds(KeptCounters.step)

@@ -4,9 +4,9 @@ import WarrenManagementModel
 package struct OverviewPoint: Hashable, Sendable {
     /// The monitor's time.
     package var time: Duration
-    /// Messages ready.
+    /// The number of ready messages.
     package var ready: Double?
-    /// Messages unacknowledged.
+    /// The number of unacknowledged messages.
     package var unacknowledged: Double?
     /// Publishes per second.
     package var publish: Double?
@@ -40,9 +40,9 @@ package struct OverviewPoint: Hashable, Sendable {
 package struct QueuePoint: Hashable, Sendable {
     /// The monitor's time.
     package var time: Duration
-    /// Messages ready.
+    /// The number of ready messages.
     @Figure package var ready: Double?
-    /// Messages unacknowledged.
+    /// The number of unacknowledged messages.
     @Figure package var unacknowledged: Double?
     /// Publishes per second.
     @Figure package var publish: Double?

@@ -13,7 +13,7 @@ extension MessageStats {
     }
 
     /// Gives every counter without a rate the rate since an earlier sample. A counter that went down was reset (the
-    /// broker restarted, the queue was declared anew) and gets no rate from this sample.
+    /// broker restarted, the queue was declared again) and gets no rate from this sample.
     mutating func fillRates(since earlier: (time: Duration, stats: MessageStats)?, at time: Duration) {
         guard let earlier else { return }
         let span = time - earlier.time

@@ -15,15 +15,15 @@ package enum TrackedObject: Hashable, Sendable {
 package struct ObjectPoint: Hashable, Sendable {
     /// The monitor's time.
     package var time: Duration
-    /// What came in per second: messages published to an exchange or on a channel, octets received on a connection.
+    /// What came in per second: messages published to an exchange or on a channel, bytes received on a connection.
     package var incoming: Double?
-    /// What went out per second: messages routed by an exchange or delivered on a channel, octets sent on a connection.
+    /// What went out per second: messages routed by an exchange or delivered on a channel, bytes sent on a connection.
     package var outgoing: Double?
     /// A channel's publisher confirms per second.
     package var confirmed: Double?
     /// A channel's acknowledgements per second.
     package var acknowledged: Double?
-    /// How full the object is: a channel's unacknowledged deliveries, a node's memory in octets.
+    /// How full the object is: a channel's unacknowledged deliveries, a node's memory in bytes.
     package var level: Double?
     /// A node's free disk space in bytes.
     package var freeDisk: Double?

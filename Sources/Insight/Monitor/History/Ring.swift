@@ -1,6 +1,6 @@
 /// A buffer of the last `capacity` elements, oldest first. Appending drops the oldest element if the buffer is full.
 ///
-/// The elements lie in small blocks. So a ring shares most of its memory with the copies that earlier states hold.
+/// The elements are stored in small blocks, so that a ring shares most of its memory with the copies in earlier states.
 @usableFromInline package struct Ring<Element> {
     @inlinable static var blockSize: Int { 8 }
 

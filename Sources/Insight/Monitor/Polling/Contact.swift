@@ -8,7 +8,7 @@ struct Contact: Sendable {
     private(set) var endpoint = 0
     /// What the endpoint that answered last can do; nil until the first answer.
     @Indirect private(set) var broker: EndpointCapabilities?
-    /// Whether the endpoint in use has told its capabilities. Until then it is asked nothing else.
+    /// Whether the endpoint in use has reported its capabilities. Until then it is asked nothing else.
     private(set) var isConnected = false
     /// Whether ``broker`` comes from a first look at the nodes, because no overview has come yet.
     private(set) var isAssuming = false
@@ -37,7 +37,7 @@ struct Contact: Sendable {
         failures = 0
     }
 
-    /// Goes on without the answer to the first request, which hangs.
+    /// Continues without the answer to the first request, which has stalled.
     mutating func assume(_ broker: EndpointCapabilities) {
         self.broker = broker
         isAssuming = true
@@ -54,7 +54,7 @@ struct Contact: Sendable {
     func isLost(by error: EndpointError, of query: Query, _ precautions: Precautions) -> Bool {
         switch (query, error) {
         case (.capabilities, _), (_, .unauthorized): true
-        // While all nodes are down, the cluster in this process still tells its faults and its timeline.
+        // While all nodes are down, the cluster in this process still reports its faults and its timeline.
         case (_, .unreachable) where broker?.isEmbedded == true && broker?.injectsFaults == true: false
         case (_, .timedOut) where precautions.holdsLists: false
         // There is no other endpoint, and this one may still send its timeline: a Warren whose node is paused answers
@@ -68,7 +68,7 @@ struct Contact: Sendable {
         }
     }
 
-    /// Turns to the next endpoint. Returns how long to wait before it is asked.
+    /// Switches to the next endpoint, and returns how long to wait before asking it.
     mutating func lose(_ error: EndpointError, interval: Duration) -> Duration {
         failures += 1
         self.error = error

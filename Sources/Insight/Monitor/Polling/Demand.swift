@@ -17,7 +17,7 @@ struct Demand: Equatable, Sendable {
     private(set) var opened: DetailTarget?
     private(set) var isPaused = false
     private(set) var isResting = false
-    /// Only the channels tell of waiting confirms, whose chart on the overview should have no gaps.
+    /// Only the channels report unconfirmed publishes, whose chart on the overview should have no gaps.
     private var hasShownChannels = false
 
     init(interval: Duration, visible: Set<Resource>, page: QueuePageRequest) {
@@ -128,7 +128,8 @@ struct Demand: Equatable, Sendable {
         return pace
     }
 
-    /// Counts may come seldom, because the rows on the screen are read in between. A page of queues has no such help.
+    /// Whether a resource may be read less often. The counts may, because the visible rows are read in between. A page
+    /// of queues may not.
     private func isCostly(_ resource: Resource, _ broker: Circumstances) -> Bool {
         guard resource != .queues else { return broker.counting != .off }
         return broker.long.contains(resource) && !broker.capabilities.isEmbedded
@@ -152,7 +153,7 @@ struct Demand: Equatable, Sendable {
             pace.interval = max(pace.interval, key.minInterval)
             return pace
         case .timeline:
-            // People watch it live, so it does not follow their interval.
+            // The timeline is watched live, so it ignores the refresh interval.
             return Pace(
                 interval: broker.capabilities.isEmbedded
                     ? PollingLimits.embeddedTimelineInterval : PollingLimits.remoteTimelineInterval)
@@ -161,7 +162,8 @@ struct Demand: Equatable, Sendable {
             let least = followsFailover(broker) ? PollingLimits.leadershipInterval : PollingLimits.minRemoteListInterval
             // RabbitMQ writes a line to its log for each request, and each queue is one.
             let logging: Duration =
-                broker.capabilities.product == .rabbitMQ ? .milliseconds(500) * (broker.watched.count + 1) : .zero
+                broker.capabilities.product == .rabbitMQ
+                ? PollingLimits.loggedRequestInterval * (broker.watched.count + 1) : .zero
             return Pace(interval: max(interval, least, logging))
         }
     }
@@ -179,7 +181,7 @@ struct Demand: Equatable, Sendable {
     }
 }
 
-/// What the monitor has learned about a broker, as far as that decides how to ask it.
+/// What the monitor has learned about a broker that affects how it is polled.
 struct Circumstances: Equatable, Sendable {
     /// Where the counts of all queues come from, if the page of queues is made from them.
     enum Counting { case off, untried, prometheus, management }

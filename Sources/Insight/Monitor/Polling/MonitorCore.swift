@@ -204,7 +204,7 @@ struct MonitorCore: Sendable {
             updateNeeds(at: now)
             return scheduler.postpone(.capabilities, until: now + wait)
         }
-        // A slow list does not mean that the broker is in trouble. The overview tells.
+        // A slow list does not mean that the broker is in trouble, so check the overview.
         if error.isUnanswered, query != .overview, scheduler[.overview].error == nil {
             scheduler.refresh(at: now) { need, _ in need.query == .overview }
         }

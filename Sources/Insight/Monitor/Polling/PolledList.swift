@@ -17,7 +17,7 @@ package struct PolledList<Value: Sendable>: Sendable {
     /// - Parameters:
     ///   - name: Lists that are due together are requested in the order of their names.
     ///   - isSupported: Whether an endpoint has this list. Otherwise the list is never requested.
-    ///   - minInterval: For a list that costs the broker much and changes seldom. A manual refresh does not wait.
+    ///   - minInterval: For a list that is expensive for the broker and rarely changes. A manual refresh does not wait.
     ///   - rowCount: The size of an answer, for ``MonitorState/rowCount``.
     ///   - fetch: Requests the list of a vhost, or of all vhosts.
     ///   - receive: Changes each answer before it is stored, such as by comparing it with the previous one, or adds to

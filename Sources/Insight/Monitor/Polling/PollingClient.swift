@@ -35,10 +35,17 @@ package final class PollingClient: Sendable {
 
     private let origin = ContinuousClock.now
 
-    /// A client that polls nothing until ``run()``. There must be at least one endpoint; the first is tried first.
-    /// Without `countsQueues`, the broker makes the page of queues however many there are: see ``CountedQueues``.
-    /// Without `asksNodes`, the state of the nodes comes only from their list. Without `diagnosis`,
-    /// ``MonitorState/problems`` stays empty.
+    /// Creates a client that polls nothing until ``run()`` is called.
+    ///
+    /// - Parameters:
+    ///   - endpoints: The endpoints in the order in which they are tried. There must be at least one.
+    ///   - interval: The refresh interval. It is at least ``PollingLimits/minInterval``.
+    ///   - visible: The resources that are on the screen at first.
+    ///   - queues: The first page of queues to request.
+    ///   - countsQueues: If false, the broker makes the page of queues however many there are. See ``CountedQueues``.
+    ///   - asksNodes: If false, the states of the nodes come only from the list of nodes.
+    ///   - diagnosis: If nil, ``MonitorState/problems`` stays empty.
+    ///   - publish: Receives each new state.
     package init(
         endpoints: [Endpoint], interval: Duration = PollingLimits.defaultInterval,
         visible: Set<Resource> = [.overview, .nodes, .queues],
@@ -87,7 +94,7 @@ package final class PollingClient: Sendable {
         await old?.value
     }
 
-    /// Polls until the task is cancelled; returns when every request has ended. To be called once.
+    /// Polls until the task is cancelled, and returns when every request has ended. Call this only once.
     package func run() async {
         await withDiscardingTaskGroup { group in
             var core = initial

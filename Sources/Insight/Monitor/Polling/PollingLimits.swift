@@ -28,10 +28,12 @@ package enum PollingLimits {
     package static let embeddedTimelineInterval: Duration = .milliseconds(250)
     /// How often the timeline of another Warren is requested.
     package static let remoteTimelineInterval: Duration = .seconds(1)
-    /// Bindings and consumers change seldom.
+    /// The shortest interval for bindings and consumers, which rarely change.
     static let wiringInterval: Duration = .seconds(20)
     /// The shortest interval for the leaders of queues.
     static let leadershipInterval: Duration = .seconds(1)
+    /// The time allowed for each request that RabbitMQ writes to its log.
+    static let loggedRequestInterval: Duration = .milliseconds(500)
     /// How many times less often a resource is requested while hidden.
     static let hiddenFactor = 5
     /// The shortest wait before an unreachable endpoint is tried again.

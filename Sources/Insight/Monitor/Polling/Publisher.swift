@@ -1,10 +1,10 @@
-/// Decides when a state is published. For each one the diagnosis runs and the console draws, so the answers of one refresh
-/// are published together.
+/// Decides when a state is published. Each one makes the diagnosis run and the console draw, so the answers of one
+/// refresh are published together.
 struct Publisher: Sendable {
     /// The user waits for the answers that come this soon after a command.
     private static let commandTime: Duration = .seconds(1)
-    /// How long an answer waits at most for the others of its refresh. The first answer for the screen waits the shortest time,
-    /// and one that is not for the screen the longest.
+    /// How long an answer may wait for the others of its refresh. The first answer for the screen waits the shortest
+    /// time, and a background answer the longest.
     private static let gatheringTimes = Duration.milliseconds(250)...Duration.seconds(1)
     /// In between, an answer that replaces one on the screen may wait for this share of its interval.
     private static let gatheringShare = 0.2

@@ -25,7 +25,7 @@ indirect enum Query: Hashable, Sendable {
     /// For a user who may not list the nodes.
     case alarms
     /// One object, for the diagnosis.
-    case object(Request)
+    case object(DetailRequest)
     /// Several queues with their past, in one request.
     case histories([QueueID])
 

@@ -1,7 +1,7 @@
 package import WarrenManagementModel
 
-/// What connects exchanges, queues and clients: the bindings and the consumers. Both change seldom, and brokers send
-/// them without pages. So a large broker is asked only for a part.
+/// What connects exchanges, queues and clients: the bindings and the consumers. Brokers send both lists without paging,
+/// so a large broker is asked for only a part of them.
 package struct Wiring: Equatable, Sendable, Codable {
     /// A broker with more queues is asked only for the bindings of its busiest exchanges.
     package static let maxQueues = EndpointCapabilities.largestPage
@@ -39,12 +39,15 @@ package struct Wiring: Equatable, Sendable, Codable {
         consumers[queue.id].flatMap { $0.count == queue.consumers ? $0 : nil }
     }
 
-    /// - Throws: If the broker does not answer. A part that it refuses is left out.
+    /// Reads the bindings and consumers of a vhost, or of all vhosts. A part that the broker refuses is left out.
+    ///
+    /// - Throws: If the broker does not answer.
     package static func read(_ endpoint: any Inspecting, vhost: String?) async throws(EndpointError) -> Wiring {
         let totals = try await endpoint.overview().objectTotals
         let hasManyQueues = (totals.queues ?? 0) > maxQueues
-        var (consumers, gap): ([ConsumerInfo], String?) = ([], nil)
-        // Each of many queues is read by itself when it is shown, and that answer has its consumers.
+        var consumers: [ConsumerInfo] = []
+        var gap: String?
+        // With many queues, each one is read individually when it is shown, and that answer includes its consumers.
         if (totals.consumers ?? 0) > maxConsumers, !hasManyQueues {
             gap = "too many consumers"
         } else if !hasManyQueues {

@@ -6,11 +6,11 @@ struct LinkEstimate: Sendable {
     /// A reply that takes this many times as long as the quickest one has waited for the broker. Behind one other request
     /// it would take twice as long.
     private static let slowdown = 1.7
-    /// So many replies that have overlapped with others make one decision.
+    /// Each decision is based on this many replies that overlapped with others.
     private static let repliesPerDecision = 6
-    /// The broker keeps up if at most so many of them are slow. It is busy if at least half of them are.
+    /// The broker is keeping up if at most this many of them are slow. It is busy if at least half of them are.
     private static let toleratedSlowReplies = 1
-    /// The quickest reply is taken from so many recent ones, so that a change of the route is noticed.
+    /// The quickest reply is taken from this many recent ones, so that a change of route is noticed.
     private static let memory = 100
 
     /// How many requests may be in flight.

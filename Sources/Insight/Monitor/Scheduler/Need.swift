@@ -31,7 +31,8 @@ struct Need: Hashable, Sendable {
 /// How often a query is repeated.
 struct Pace: Hashable, Sendable {
     var interval: Duration
-    /// The interval is at least this many times what an answer costs the broker. Distance is not a cost.
+    /// The interval is at least this many times what an answer costs the broker. Network latency does not count as
+    /// cost.
     var costFactor = PollingLimits.costFactor
     /// The cost does not stretch the interval beyond this.
     var maxInterval = PollingLimits.maxInterval

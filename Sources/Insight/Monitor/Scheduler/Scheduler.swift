@@ -1,11 +1,11 @@
 import WarrenManagementModel
 
-/// Decides which query to send when. It has no clock and no sockets: the time is an argument, and ``PollingClient`` sends the
-/// requests.
+/// Decides which query to send when. It has no clock and no sockets: the time is an argument, and ``PollingClient``
+/// sends the requests.
 ///
 /// - Needs for the same query are merged. A new query is due at once, and a reply that is no longer needed is dropped.
 /// - The most urgent queries go first, as many at once as the ``LinkEstimate`` allows.
-/// - A query that costs the broker much is repeated less often.
+/// - A query that is expensive for the broker is repeated less often.
 /// - A query that fails or hangs does not stop the others.
 struct Scheduler: Sendable {
     /// A query that has been sent.
@@ -32,7 +32,7 @@ struct Scheduler: Sendable {
         fileprivate var replyTimes: [Duration] = []
         fileprivate(set) var sentAt: Duration?
         fileprivate(set) var answeredAt: Duration?
-        /// How often it is sent at present; nil if only once.
+        /// The current interval between two requests; nil if it is sent only once.
         fileprivate(set) var interval: Duration?
         /// The failures since the last answer, and the last of them.
         fileprivate(set) var failures = 0
@@ -96,7 +96,7 @@ struct Scheduler: Sendable {
     /// Does not send a query before a time, unless it is refreshed.
     mutating func postpone(_ query: Query, until time: Duration) { update(query) { $0.notBefore = time } }
 
-    /// Gives up the requests in flight and makes everything due, as for another endpoint.
+    /// Abandons the requests in flight and makes every query due, for example after a switch to another endpoint.
     mutating func startOver(at now: Duration) {
         inFlight = []
         link = LinkEstimate()
@@ -110,7 +110,8 @@ struct Scheduler: Sendable {
 
     /// Returns the requests to send now, of the queries that may be sent.
     ///
-    /// - Parameter others: How many other requests the endpoint is working on. They count towards the most that it gets at once.
+    /// - Parameter others: How many other requests the endpoint is working on. They count towards its concurrency
+    ///   limit.
     mutating func dispatch(at now: Duration, beside others: Int = 0, where isAllowed: (Query) -> Bool) -> [Request] {
         guard throttledUntil <= now else { return [] }
         let due = needs.compactMap { need -> (need: Need, deadline: Duration)? in
@@ -153,7 +154,7 @@ struct Scheduler: Sendable {
     ///
     /// - Parameters:
     ///   - replyTimes: See ``ReplyTimes``.
-    ///   - work: How long the broker has taken, if those times do not tell.
+    ///   - work: How long the broker worked on it, if the reply times do not show that.
     @discardableResult
     mutating func finish(
         _ id: Int, error: EndpointError? = nil, replyTimes: [Duration] = [], work: Duration? = nil, at now: Duration

@@ -51,8 +51,8 @@ struct CountedList: Sendable {
         return places
     }
 
-    /// Chooses the page. O(n) in the number of queues for the first pages, O(n log n) for the last.
-    /// Like RabbitMQ's, a page past the end is the first.
+    /// Chooses the page. O(n) in the number of queues for the first pages, O(n log n) for the last. As in RabbitMQ, a
+    /// page past the end becomes the first page.
     mutating func arrange(_ request: QueuePageRequest, _ filter: QueueFilter?) {
         guard let entries = counted?.counts.entries else { return }
         var places = apply(filter, to: entries)
@@ -107,8 +107,9 @@ struct CountedList: Sendable {
         return (page.replacingItems(by: rows), counted)
     }
 
-    /// The counts of RabbitMQ's management API are 3 to 10 s behind, those of Prometheus at most 5 s. So these are
-    /// taken even if they came a little earlier.
+    /// Combines a row's details with its counts, if those are newer. The counts of RabbitMQ's management API are 3 to
+    /// 10 s behind, and those of Prometheus at most 5 s. So Prometheus's counts win even if they arrived a little
+    /// earlier.
     private func joined(_ details: Details, _ entry: QueueCounts.Entry) -> QueueInfo {
         let isNewer =
             switch counted?.counts.source {

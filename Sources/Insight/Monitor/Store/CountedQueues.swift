@@ -5,6 +5,9 @@ package import WarrenManagementModel
 /// Every row of such a page has its counts, from the time of ``MonitorState/queues``. Its other figures, such as state
 /// and rates, are there once the row has been read by itself.
 package struct CountedQueues: Sendable {
+    /// How many queues ``fullest`` takes for each count.
+    private static let fullestCount = 10
+
     /// The counts of all queues, sorted by their ids. A state that is kept for looking back has no entries.
     package var counts: QueueCounts
     /// The text of the filter that was applied to all queues; empty for none.
@@ -32,12 +35,12 @@ package struct CountedQueues: Sendable {
     /// The ten queues with the most ready messages, and then the ten with the most unacknowledged ones. None is empty.
     package var fullest: [QueueID] {
         func top(by count: (QueueCounts.Entry) -> Int) -> [QueueID] {
-            counts.entries.filter { count($0) > 0 }.sorted { count($0) > count($1) }.prefix(10).map(\.id)
+            counts.entries.filter { count($0) > 0 }.sorted { count($0) > count($1) }.prefix(Self.fullestCount).map(\.id)
         }
         return top { $0.ready ?? 0 } + top { $0.unacknowledged ?? 0 }
     }
 
-    /// O(log n).
+    /// Finds a queue's entry by binary search.
     func entry(of id: QueueID) -> QueueCounts.Entry? {
         var candidates = counts.entries[...]
         while !candidates.isEmpty {
@@ -59,7 +62,7 @@ package struct CountedQueues: Sendable {
 }
 
 extension QueueCounts.Entry {
-    /// With the messages that a quorum queue holds back, which a purge deletes too.
+    /// The total number of messages, including those that a quorum queue holds back, which a purge also deletes.
     var messages: Int? { ready.flatMap { ready in unacknowledged.map { max(ready + $0, total ?? 0) } } }
 }
 
@@ -83,7 +86,8 @@ extension QueueInfo {
     mutating func setCounts(from entry: QueueCounts.Entry) {
         self.messagesReady = entry.ready
         self.messagesUnacknowledged = entry.unacknowledged
-        (self.messages, self.consumers) = (entry.messages, entry.consumers ?? self.consumers)
+        self.messages = entry.messages
+        self.consumers = entry.consumers ?? self.consumers
     }
 
     /// A queue with every figure that the counts have, to find out what can be sorted and filtered by them.

@@ -32,7 +32,8 @@ extension Store {
     var hasManyQueues: Bool {
         guard queueList.mayCount, queueList.refusedUntil <= state.time, state.capabilities?.countableQueues != nil
         else { return false }
-        // The size of a page is believed before that of the counts: if they differ, the two ways must not alternate.
+        // Prefer the size of a page to that of the counts, so that the two ways of listing do not alternate if they
+        // differ.
         let inVhost = queueList.size.listed ?? queueList.size.counted ?? .max
         return min(length(of: .queues), inVhost) > EndpointCapabilities.largestPage
     }
@@ -85,7 +86,7 @@ extension Store {
         queueList.unwatched = state.queues.sampledAt == now ? state.queues.value : nil
     }
 
-    /// Like RabbitMQ's, a page past the end is the first.
+    /// Shows a page of the stored list. As in RabbitMQ, a page past the end becomes the first page.
     mutating func showPageOfAllQueues(_ request: QueuePageRequest) {
         guard let (queues, time) = whole.queues.news(since: nil) else { return }
         do throws(EndpointError) {

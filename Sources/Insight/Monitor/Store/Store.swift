@@ -47,13 +47,12 @@ struct Store: Sendable {
     /// See ``Circumstances/long``.
     var longLists: Set<Resource> { Set(Self.pagedLists.filter { length(of: $0) > EndpointCapabilities.largestPage }) }
 
-    /// The lists that can be shared with a diagnosis. For a vhost that is missing or closed, the broker itself must say so.
+    /// The lists that can be shared with a diagnosis. None can if the vhost is missing or closed, because the broker
+    /// itself must report that.
     func shareableLists(in vhost: String?) -> Set<Resource> {
-        guard
-            vhost == nil
-                || state.vhosts.value?.contains(where: { $0.name.exact == vhost.exact && !$0.isClosed }) == true
-        else {
-            return []
+        if let vhost {
+            let isOpen = state.vhosts.value?.contains { $0.name.exact == vhost.exact && !$0.isClosed } == true
+            guard isOpen else { return [] }
         }
         let short = Set(Self.pagedLists).subtracting(longLists)
         let hasFewConsumers = state.overview.value?.objectTotals.consumers ?? 0 <= Wiring.maxConsumers
@@ -62,7 +61,8 @@ struct Store: Sendable {
 
     // MARK: Demand
 
-    /// Takes the sources of the samples from the panels' needs, and shows what is known already of a changed demand.
+    /// Sets the source of each sample from the panels' needs, and shows at once what is already stored for the new
+    /// demand.
     mutating func follow(_ needs: [Need], shared: Set<Resource>, _ demand: Demand) {
         let wasShared = exchange(&self.shared, with: shared)
         // These have a source only while there is an object to ask about.
@@ -231,7 +231,7 @@ struct Store: Sendable {
             }
             // A missing object or permission does not make the endpoint stale.
             if sample.isStale, sample.error?.isRefusal != true, demand.isOnScreen(resource) { isLate = true }
-            // The vhost was deleted or is closed to this user: its lists go, so that no action can use their rows.
+            // The vhost was deleted or is closed to this user. Drop its lists, so that no action can use their rows.
             switch sample.error {
             case .notFound, .forbidden: if resource.isPerVhost, resource != .wiring { sample.value = nil }
             default: break

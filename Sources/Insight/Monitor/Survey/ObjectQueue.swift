@@ -5,34 +5,36 @@ import WarrenManagementModel
 struct ObjectQueue: Sendable {
     /// Enough to keep the scheduler busy.
     private static let maxAdmitted = 2 * LinkEstimate.concurrencyRange.upperBound
-    /// The milliseconds of RabbitMQ's time that a console may use for each second, and at once at its start.
+    /// The milliseconds of RabbitMQ's time that a console may use per second, and in one burst such as at startup.
     private static let allowance = (perSecond: 32.0, most: 640.0)
-    /// What a request takes of them.
+    /// How many of those milliseconds a request uses.
     private static let costs = (history: 4.0, look: 1.0)
-    /// The past of a queue has 26 kB.
+    /// The most queues in one request. The history of each is about 26 kB.
     private static let maxBatchSize = 40
     /// What RabbitMQ needs for each queue that a list filters out.
     private static let filteringTime = Duration.microseconds(30)
-    /// A list lacks the consumers, and on a nearer broker it saves only milliseconds (`history.py` in the benchmarks).
+    /// Batching needs at least this round trip. A list lacks the consumers, and on a closer broker it saves only
+    /// milliseconds (`history.py` in the benchmarks).
     private static let minBatchRoundTrip = Duration.milliseconds(20)
 
     /// The queries that the scheduler has.
     private(set) var admitted: [Query] = []
     /// The most urgent first.
-    private var waiting: ArraySlice<Request> = []
+    private var waiting: ArraySlice<DetailRequest> = []
     /// The queues that a list has left out, which are read by themselves.
     private var unlisted: Set<QueueID> = []
     /// The requests that have failed, and when each may be sent again.
-    private var postponed: [Request: Duration] = [:]
+    private var postponed: [DetailRequest: Duration] = [:]
     private var credit = allowance.most
     private var creditedAt = Duration.zero
 
-    /// From how many queues on one list with their histories is quicker than a request for each; nil if it never is.
+    /// The number of queues at which one list with their histories is quicker than a request for each; nil if it never
+    /// is.
     static func minBatchSize(roundTrip: Duration, queueCount: Int) -> Int? {
         roundTrip < minBatchRoundTrip ? nil : 2 + Int(filteringTime * queueCount / roundTrip)
     }
 
-    mutating func replaceWaiting(by requests: [Request], at now: Duration) {
+    mutating func replaceWaiting(by requests: [DetailRequest], at now: Duration) {
         postponed = postponed.filter { $0.value > now }
         let wanted = Set(requests)
         admitted.removeAll { wanted.isDisjoint(with: $0.requests) }
@@ -57,11 +59,11 @@ struct ObjectQueue: Sendable {
         guard case .histories(var missing) = query else { return }
         for case .queue(let queue, _) in readings { missing.removeAll { $0 == queue.id } }
         unlisted.formUnion(missing)
-        waiting.insert(contentsOf: missing.map(Request.queue), at: waiting.startIndex)
+        waiting.insert(contentsOf: missing.map(DetailRequest.queue), at: waiting.startIndex)
     }
 
     /// Gives the place of a request that has failed to another one.
-    mutating func postpone(_ request: Request, at now: Duration) {
+    mutating func postpone(_ request: DetailRequest, at now: Duration) {
         admitted.removeAll { $0 == .object(request) }
         postponed[request] = now + PollingLimits.singleRetry
     }
@@ -70,7 +72,7 @@ struct ObjectQueue: Sendable {
         if let minBatchSize, waiting.first.flatMap(listableQueue) != nil {
             let ids = Array(waiting.compactMap(listableQueue).prefix(Self.maxBatchSize))
             if ids.count >= minBatchSize {
-                let taken = Set(ids.map(Request.queue))
+                let taken = Set(ids.map(DetailRequest.queue))
                 waiting.removeAll(where: taken.contains)
                 return .histories(ids)
             }
@@ -78,17 +80,17 @@ struct ObjectQueue: Sendable {
         return waiting.popFirst().map(Query.object)
     }
 
-    private func listableQueue(_ request: Request) -> QueueID? {
+    private func listableQueue(_ request: DetailRequest) -> QueueID? {
         guard case .queue(let id) = request, !unlisted.contains(id) else { return nil }
         return id
     }
 }
 
 extension Query {
-    fileprivate var requests: [Request] {
+    fileprivate var requests: [DetailRequest] {
         switch self {
         case .object(let request): [request]
-        case .histories(let ids): ids.map(Request.queue)
+        case .histories(let ids): ids.map(DetailRequest.queue)
         default: []
         }
     }

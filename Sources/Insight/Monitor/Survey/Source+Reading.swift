@@ -69,7 +69,7 @@ extension Source {
     }
 }
 
-extension Request {
+extension DetailRequest {
     func read(at endpoint: any Inspecting) async throws(EndpointError) -> Reading {
         if try await endpoint.capabilities().product == .rabbitMQ, let rabbitMQ = endpoint as? any Surveying,
             let reading = try await read(atRabbitMQ: rabbitMQ, endpoint)

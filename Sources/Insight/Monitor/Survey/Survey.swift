@@ -10,7 +10,7 @@ package struct DiagnosisOptions: Sendable {
     /// Gets every step, for a recording.
     package var observer: (@Sendable (DiagnosisStep) -> Void)?
 
-    /// Without hurry, and without a recording.
+    /// Creates options that are not hurried and have no observer.
     package init(patience: Seconds = Diagnosis.defaultPatience) { self.patience = patience }
 }
 
@@ -18,19 +18,21 @@ package struct DiagnosisOptions: Sendable {
 struct Survey: Sendable {
     /// Trends need a few readings soon after the start, so lists are read more often for this long.
     private static let earlyTime = Duration.seconds(20)
-    /// Lists with a shorter interval than this have figures. The others have settings.
+    /// Lists with a shorter interval than this contain figures. The others contain settings.
     private static let settingsInterval = Duration.seconds(30)
     /// See ``Pace/costFactor``.
     private static let costFactors = (
         inDoubt: 5, urgent: PollingLimits.longListCostFactor, figures: 150, settings: 500
     )
-    /// A timeline ends after two minutes without a value.
+    /// Stays below the two minutes without a value after which the diagnosis drops a timeline.
     private static let maxFiguresInterval = Duration.seconds(100)
     private static let maxSettingsInterval = Duration.seconds(600)
     /// For a list that the broker does not have.
     private static let absentInterval = Duration.seconds(300)
-    /// A list is overdue when it is this much later than it may be on the screen.
+    /// A list is overdue this long after it would have turned stale on the screen.
     private static let grace = Duration.seconds(10)
+    /// If no answer arrives, the diagnosis is evaluated after this many ticks.
+    private static let maxTicksBetweenEvaluations = 1.5
 
     private let options: DiagnosisOptions
     private var diagnosis: Diagnosis
@@ -66,7 +68,8 @@ struct Survey: Sendable {
 
     var listsInDoubt: Set<Source> { diagnosis.listsInDoubt }
 
-    /// The lists. They change only with the arguments, with ``listsInDoubt``, and after an ``Answer/absent(_:)``.
+    /// The lists to poll. They change only with the arguments, with ``listsInDoubt``, and after an
+    /// ``Answer/absent(_:)``.
     mutating func listNeeds(_ broker: Circumstances, vhost: String?, isEarly: Bool) -> [Need] {
         let capabilities = broker.capabilities
         tick = max(
@@ -88,7 +91,7 @@ struct Survey: Sendable {
         return needs
     }
 
-    /// The next single objects.
+    /// The individual objects to request next.
     mutating func objectNeeds(roundTrip: Duration, queueCount: Int, at now: Duration) -> [Need] {
         let batchSize =
             traits?.isRabbitMQ == true ? ObjectQueue.minBatchSize(roundTrip: roundTrip, queueCount: queueCount) : nil
@@ -96,7 +99,8 @@ struct Survey: Sendable {
         return objects.admitted.map { Need(query: $0, priority: .background, pace: nil) }
     }
 
-    /// Where it can, it chooses the query that a panel would send.
+    /// The query for a list. Where possible it is the same one that a panel would send, so that the two share the
+    /// answer.
     private func query(for source: Source, _ broker: Circumstances, vhost: String?) -> Query? {
         switch source {
         case .overview: .overview
@@ -157,13 +161,13 @@ struct Survey: Sendable {
         if case .histories = query { return objects.finish(query, with: []) }
         if case .object(let request) = query { return receive(error, to: request, at: now) }
         guard !error.isTemporary else { return }
-        // The state of the nodes has other witnesses too, so it is told with the evaluation.
+        // Other answers also show the state of the nodes, so this failure is reported with the next evaluation.
         guard let source = lists.first(where: { $0.value.query == query })?.key, source != .nodes else { return }
         tell(.failed(source, reason: error.message), at: now)
     }
 
     /// A queue stays unread until the broker has answered or refused, because nothing else would ask for it again.
-    private mutating func receive(_ error: EndpointError, to request: Request, at now: Duration) {
+    private mutating func receive(_ error: EndpointError, to request: DetailRequest, at now: Duration) {
         if error.isTemporary { return objects.postpone(request, at: now) }
         if !error.isRefusal {
             tell(.detailFailed(reason: error.reason), at: now)
@@ -187,7 +191,9 @@ struct Survey: Sendable {
     // MARK: Evaluation
 
     /// When the diagnosis is due even if no answer comes.
-    var nextEvaluation: Duration { evaluatedAt + (options.isHurried ? PollingLimits.defaultInterval : tick * 1.5) }
+    var nextEvaluation: Duration {
+        evaluatedAt + (options.isHurried ? PollingLimits.defaultInterval : tick * Self.maxTicksBetweenEvaluations)
+    }
 
     /// Brings the problems of a state up to date with its figures.
     mutating func evaluate(_ state: inout MonitorState, _ scheduler: Scheduler, at now: Duration) {
@@ -240,7 +246,7 @@ struct Survey: Sendable {
 }
 
 extension Answer {
-    /// What it tells the diagnosis. A part of a list tells nothing.
+    /// The readings that it provides to the diagnosis. A partial list provides none.
     fileprivate var readings: [Reading] {
         switch self {
         case .readings(let readings): readings
@@ -259,7 +265,7 @@ extension Answer {
 }
 
 extension EndpointError {
-    /// Whether the broker has only not answered yet.
+    /// Whether the broker has merely not answered yet, so that a retry may succeed.
     var isTemporary: Bool {
         if case .throttled = self { return true }
         return isUnanswered || self == .cancelled

@@ -95,9 +95,9 @@ private struct Referee {
 
     /// Whether a node reaches most of the nodes, as far as RabbitMQ runs on them.
     private func reachesMajority(_ node: Int, at time: Double) -> Bool {
-        let reached = history.nodes.count {
-            $0 == node
-                || !history.areApart(node, $0, at: time) && ![.dead, .idle].contains(history.phase($0, at: time))
+        let reached = history.nodes.count { other in
+            if other == node { return true }
+            return !history.areApart(node, other, at: time) && ![.dead, .idle].contains(history.phase(other, at: time))
         }
         return reached * 2 > history.nodes.count
     }
@@ -105,6 +105,9 @@ private struct Referee {
     private func isTrue(_ claim: NodeState, of node: Int, isHearsay: Bool, at time: Double) -> Bool {
         let phase = history.phase(node, at: time)
         var isApart: Bool { history.nodes.contains { history.areApart(node, $0, at: time) } }
+        // A peer cannot tell a node that it does not reach from one that has failed.
+        var mayBeMistaken: Bool { isHearsay && isApart }
+        var isApartFromMajority: Bool { isApart && !reachesMajority(node, at: time) }
         return switch claim {
         case .unknown: true
         case .running: phase == .running
@@ -112,9 +115,9 @@ private struct Referee {
         case .stray: phase == .stray
         case .degraded: [.stray, .drained, .idle].contains(phase)
         case .stopped: phase == .idle
-        case .down: [.dead, .idle].contains(phase) || isHearsay && isApart
-        case .silent: [.frozen, .dead, .idle].contains(phase) || isHearsay && isApart
-        case .cutOff: isApart && (isHearsay || !reachesMajority(node, at: time))
+        case .down: [.dead, .idle].contains(phase) || mayBeMistaken
+        case .silent: [.frozen, .dead, .idle].contains(phase) || mayBeMistaken
+        case .cutOff: mayBeMistaken || isApartFromMajority
         case .minority: !reachesMajority(node, at: time)
         case .starting, .paused, .crashed: false
         }
@@ -174,7 +177,8 @@ private struct Referee {
             history.nodes.allSatisfy { history.phase($0, at: time) == .dead }
         }
         let isHidden = console.gap.map { $0.times.overlaps(now - 6..<now + 1) } == true
-        check(areLinked && haveMajorities && (!isAllDown || isHidden), "it is not still safe")
+        let isVisiblyDown = isAllDown && !isHidden
+        check(areLinked && haveMajorities && !isVisiblyDown, "it is not still safe")
     }
 
     private mutating func checkDiagnosis(_ shown: MonitorState, at now: Double) {
@@ -209,9 +213,8 @@ private struct Referee {
         check(!header.contains(/\S…|\d alarms/), "the header cuts a name, or counts nodes as alarms: \(header)")
         if let (_, up, all) = header.firstMatch(of: /nodes (\d+)\/(\d+)/)?.output {
             let isKnown = !cluster.hasUnknownNodes && Int(up) == cluster.nodes.count(where: \.isServing)
-            check(
-                isKnown && (Int(all) == history.nodes.count || history.faults.contains { $0.kind == .empty }),
-                "the header is wrong: \(header)")
+            let isTotalPlausible = Int(all) == history.nodes.count || history.faults.contains { $0.kind == .empty }
+            check(isKnown && isTotalPlausible, "the header is wrong: \(header)")
         }
         if header.contains("no majority") {
             let isRight = lately(now) { time in
@@ -277,9 +280,9 @@ private struct Referee {
         func verify(_ period: ClusterLog.Period, _ what: String, isTrue: (Double) -> Bool, isWell: (Double) -> Bool) {
             let span = String(format: "%@ from %.1f", what, console.time(period.from))
             let wrong = times(period.from, period.until, widened: -Self.slack).first { time in
+                if [time - Self.slack, time, time + Self.slack].contains(where: isTrue) { return false }
                 // The newest part of a period that lasts is the present.
-                ![time - Self.slack, time, time + Self.slack].contains(where: isTrue)
-                    && (period.end != nil || !lately(time, isTrue))
+                return period.end != nil || !lately(time, isTrue)
             }
             check(wrong == nil, "\(span) is not so at \(wrong ?? 0)")
             if let earliest = period.begin.notBefore, period.begin.kind != .observed {
@@ -342,7 +345,8 @@ private struct Referee {
     private mutating func checkTargets() {
         let fault = history.faults[0]
         let hasQuorumQueues = history.hasQuorumQueues
-        guard console.isMonitoring || history.nodes.count == 3 && hasQuorumQueues else { return }
+        let membersShowAllNodes = history.nodes.count == 3 && hasQuorumQueues
+        guard console.isMonitoring || membersShowAllNodes else { return }
         if history.split(at: history.end) == nil, console.gap?.times.upperBound ?? 0 < history.end - 40 {
             let cluster = state.cluster
             check(
@@ -359,9 +363,8 @@ private struct Referee {
                 let doubt = StopCheck(of: history.name(0), state).objections.first {
                     $0.answer == .unknown && $0.risk == nil
                 }
-                check(
-                    doubt == nil || !covered && console.addresses != .all,
-                    "a node may be stopped again, but \(doubt?.reason ?? "")")
+                let mayLackEvidence = !covered && console.addresses != .all
+                check(doubt == nil || mayLackEvidence, "a node may be stopped again, but \(doubt?.reason ?? "")")
             }
         }
         guard history.release == .v4_3, history.faults.count == 1, history.nodes.count > 2, console.gap == nil else {
@@ -372,13 +375,14 @@ private struct Referee {
         // Statuses tell of the whole cluster if it is known who answers, or if each has every node.
         let members = history.queues.filter { $0.type == .quorum }.map(\.members)
         let canJoin = console.addresses != .balancer && !isLate && Set(members.joined()).count == history.nodes.count
-        let hasWholeStatus =
-            hasQuorumQueues && members.allSatisfy { $0.count == history.nodes.count }
-            && (console.hasPrometheus || !isLate)
-        let knowsQueue = hasWholeStatus && fault.nodes.count == 1 || canJoin
+        let canFindQueue = console.hasPrometheus || !isLate
+        let hasWholeStatus = hasQuorumQueues && members.allSatisfy { $0.count == history.nodes.count } && canFindQueue
+        let oneStatusShowsFault = hasWholeStatus && fault.nodes.count == 1
+        let knowsQueue = oneStatusShowsFault || canJoin
         guard knowsQueue || console.isMonitoring else { return }
         // Without a status, an open console reads the nodes every 5 s, and the answer then takes 10 s.
-        var limit = (knowsQueue ? isLate ? 5.0 : 6 : isLate ? 12 : 17) + (console.addresses == .balancer ? 5 : 0)
+        var limit: Double = if knowsQueue { isLate ? 5 : 6 } else { isLate ? 12 : 17 }
+        if console.addresses == .balancer { limit += 5 }
         switch fault.kind {
         case .link where console.addresses == .all && knowsQueue: limit = 15
         // A status waits for one silent member after the other.

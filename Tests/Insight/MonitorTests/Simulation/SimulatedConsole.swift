@@ -49,8 +49,13 @@ struct SimulatedConsole: CustomStringConvertible {
         let history = TrueHistory(&random)
         self.history = history
         addresses =
-            chance(3)
-            ? .all : chance(2) ? .balancer : .one(.random(in: history.nodes, using: &random), reachesOthers: chance(2))
+            if chance(3) {
+                .all
+            } else if chance(2) {
+                .balancer
+            } else {
+                .one(.random(in: history.nodes, using: &random), reachesOthers: chance(2))
+            }
         start =
             chance(3)
             ? history.faults[0].start + .random(in: 1...15, using: &random) : .random(in: 0...5, using: &random)

@@ -135,7 +135,8 @@ extension TrueHistory {
             }
             let last = stride(from: time - 5, through: -5, by: -0.1).lazy.compactMap { leader(of: queue, at: $0).node }
                 .first
-            (info.leader, info.node) = (last.map(name), last.map(name))
+            info.leader = last.map(name)
+            info.node = last.map(name)
             info.members = queue.members.map(name)
             info.online = queue.members.filter { [.up, .silent].contains(reach($0, from: observer, at: time - 5)) }.map(
                 name)

@@ -9,7 +9,13 @@ struct TrueHistory: CustomStringConvertible {
         case ignore, autoheal, pauseMinority
 
         var hasMnesia: Bool { self != .v4_3 && self != .v4_2 }
-        var version: String { hasMnesia ? "3.13.7" : self == .v4_2 ? "4.2.5" : "4.3.6" }
+        var version: String {
+            switch self {
+            case .v4_3: "4.3.6"
+            case .v4_2: "4.2.5"
+            case .ignore, .autoheal, .pauseMinority: "3.13.7"
+            }
+        }
     }
 
     struct Fault {
@@ -80,12 +86,19 @@ struct TrueHistory: CustomStringConvertible {
         var healthy = nodes.shuffled(using: &random)
         var start = Double.random(in: 30...35, using: &random)
         let kinds: [Fault.Kind] =
-            nodes.count == 1
-            ? [.totalOutage]
-            : nodes.count == 2 ? [.kill, .freeze, .partition, .drain, .totalOutage] : Fault.Kind.allCases
+            switch nodes.count {
+            case 1: [.totalOutage]
+            case 2: [.kill, .freeze, .partition, .drain, .totalOutage]
+            default: Fault.Kind.allCases
+            }
         for _ in 0..<min(random.pick([1, 1, 2]), nodes.count) {
             let kind = random.pick(kinds)
-            let count = kind == .partition ? Int.random(in: 1...nodes.count / 2, using: &random) : kind == .link ? 2 : 1
+            let count =
+                switch kind {
+                case .partition: Int.random(in: 1...nodes.count / 2, using: &random)
+                case .link: 2
+                default: 1
+                }
             var length = random.pick([5.0, 25, 45, 90]) + .random(in: 0...5, using: &random)
             if kind == .empty { length += 25 }
             // Mnesia's ways out of a partition are modelled for one node that is apart from a majority, without another fault.
@@ -95,7 +108,8 @@ struct TrueHistory: CustomStringConvertible {
             let hit = kind == .totalOutage ? Array(nodes) : Array(healthy.prefix(count))
             guard hit.count >= count else { return }
             faults.append(Fault(kind: kind, nodes: hit, start: start, end: start + length))
-            if kind == .totalOutage || release.hasMnesia && length > Self.tickTime { return }
+            let outlastsTick = release.hasMnesia && length > Self.tickTime
+            if kind == .totalOutage || outlastsTick { return }
             healthy.removeFirst(count)
             start += .random(in: 8...length + 30, using: &random)
         }
@@ -165,8 +179,9 @@ struct TrueHistory: CustomStringConvertible {
 
     /// Whether the nodes do not work together, for any reason that lies between them.
     func areApart(_ one: Int, _ other: Int, at time: Double) -> Bool {
-        silence(one, other, at: time) != nil
-            || one != other && split(at: time).map { $0.node == one || $0.node == other } == true
+        if silence(one, other, at: time) != nil { return true }
+        guard one != other, let split = split(at: time) else { return false }
+        return split.node == one || split.node == other
     }
 
     /// Whether a node reaches most of some members, itself included. A member counts in one of these phases.
@@ -185,8 +200,8 @@ struct TrueHistory: CustomStringConvertible {
     /// Whether the clients of some node that serves cannot use a queue.
     func isImpaired(_ queue: Queue, at time: Double) -> Bool {
         guard let node = queue.home ?? leader(of: queue, at: time).node else { return true }
-        return ![.running, .drained].contains(phase(node, at: time))
-            || nodes.contains { phase($0, at: time) == .running && areApart(node, $0, at: time) }
+        guard [.running, .drained].contains(phase(node, at: time)) else { return true }
+        return nodes.contains { phase($0, at: time) == .running && areApart(node, $0, at: time) }
     }
 
     /// An election takes 0.2 s after a process has ended, and 6 s after a leader went silent.

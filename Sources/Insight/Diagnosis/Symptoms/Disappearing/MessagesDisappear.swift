@@ -2,20 +2,20 @@ import WarrenBasics
 import WarrenManagementModel
 import WarrenTopology
 
-/// Messages leave a queue without being acknowledged. That alone does not prove that they are lost, so it is only a warning: a
-/// cause must name the mechanism. It has at least one of these signs.
-struct MessagesDisappear: Rule {
+/// Messages leave a queue without being acknowledged. This is only a warning, because it does not prove a loss until a
+/// cause identifies the mechanism. At least one of `unread` and `rejected` is set.
+struct MessagesDisappear: ProblemRule {
     static let kind = Problem.Kind.messagesDisappear
     static let layer = Layer.symptom(.disappearing)
 
     let unread: UnreadMessages?
     let rejected: RejectedMessages?
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
             guard let symptom = queue.disappearing else { return nil }
             let isAlarm = symptom.unread != nil || symptom.rejected?.isDeliberate == false
-            return symptom.finding(
+            return symptom.detection(
                 isAlarm ? .warning : .info, queue.object,
                 lasted: max(symptom.unread?.seconds ?? 0, symptom.rejected?.seconds ?? 0), chart: (.ready, queue.ready))
         }
@@ -48,8 +48,8 @@ struct MessagesDisappear: Rule {
 
 /// Messages leave a queue that is not full without ever being delivered.
 struct UnreadMessages: Sendable {
-    /// A queue whose oldest message expires holds everything that was published within its TTL. Priorities and samples of
-    /// different moments can lower that to this share.
+    /// A queue whose oldest message expires holds everything that was published within its TTL. Priorities and sampling
+    /// jitter can lower that to this share.
     private static let minBacklogShare = 0.5
 
     let perSecond: Double
@@ -62,12 +62,14 @@ struct UnreadMessages: Sendable {
         guard queue.reachedLimit == nil, queue.role == .work || isLosingDelayQueue else { return nil }
         let facts = queue.facts
         let ttl = queue.rules.messageTTL.map(Seconds.init(milliseconds:))
-        // A consumer that leaves nothing ready keeps up, and one that came and went may not have been counted.
+        // A consumer that leaves nothing ready is keeping up, and one that connected only briefly may not have been
+        // counted.
         let hasBacklog = queue.history.values(from: facts.periods.recent).allSatisfy { $0.ready > 0 }
         let isUnattended = ttl != nil && !queue.hasConsumers
         guard ttl == 0 || hasBacklog || isUnattended, let (rate, period) = queue.unread else { return nil }
         isExpiry = isLosingDelayQueue || ttl.map { Self.isOldEnough(queue, for: $0, over: period) } == true
-        // The broker's samples do not tell who the consumers were, so without a mechanism only Warren's own readings count.
+        // The broker's samples do not identify the consumers. So unless expiry explains the loss, only Warren's own
+        // readings count.
         guard isExpiry || period <= facts.watched else { return nil }
         perSecond = rate
         seconds = queue.history.map(\.unread).risingFor(atRate: rate, minGap: facts.lag)
@@ -82,13 +84,13 @@ struct UnreadMessages: Sendable {
     }
 }
 
-/// Consumers reject messages for good, and no queue gets them.
+/// Consumers reject messages without requeueing them, and no dead-letter queue gets them.
 struct RejectedMessages: Sendable {
     /// Without a dead-letter exchange, a consumer may reject this share of the messages in order to discard them.
     private static let deliberateShare = 0.05
-    /// So many rejected messages that have reached no dead-letter queue show that they have no route.
+    /// If this many rejected messages have not reached a dead-letter queue, they have no route.
     private static let minUnrouted = 10
-    /// The counts of the rejected messages and of their copies are of different moments, and may differ by this share.
+    /// Rejected messages and their copies are counted at different moments, so the counts may differ by this share.
     private static let copyTolerance = 0.1
 
     let perSecond: Double
@@ -131,8 +133,9 @@ struct RejectedMessages: Sendable {
             ? limit : nil
     }
 
-    /// A polling worker publishes a copy to its retry exchange or to an error queue before it rejects the original. The queues of
-    /// a virtual host share those, so the share of the rejected messages without a copy is that of them all.
+    /// The share of rejected messages that have no copy. A polling worker publishes a copy to its retry exchange or
+    /// error queue before it rejects the original. All queues of a virtual host share those, so the result covers them
+    /// all.
     private static func copies(of queue: QueueFacts) -> (missingShare: Double, framework: String)? {
         guard queue.isPolled else { return nil }
         let facts = queue.facts
@@ -148,7 +151,7 @@ struct RejectedMessages: Sendable {
                 let jitter = polled.reduce(0) { $0 + $1.delivered.change(over: facts.comparableTime) }
                 return missing > jitter && rejected > 0 ? Double(missing) / Double(rejected) : 0
             }
-            // An error queue that was deleted has taken its count with it, so the last minutes must show the loss too.
+            // Deleting an error queue also deletes its count, so the last few minutes must show the loss too.
             let inAll = missingShare { $0.last ?? 0 }
             let canCompare = copies.allSatisfy { $0.span >= facts.periods.long }
             let lately = canCompare ? missingShare { $0.change(over: facts.periods.long) } : inAll
@@ -157,7 +160,8 @@ struct RejectedMessages: Sendable {
         return nil
     }
 
-    /// Nil if they are kept. Where the bindings leave that open, the queues behind them tell.
+    /// Why rejected messages are lost; nil if they are kept. If the bindings are inconclusive, the target queues'
+    /// counts decide.
     private static func fate(in queue: QueueFacts) -> DeadLetterFate? {
         guard !queue.deadLetterFate.isLost else { return queue.deadLetterFate }
         let period = queue.facts.periods.trend

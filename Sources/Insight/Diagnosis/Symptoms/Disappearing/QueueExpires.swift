@@ -3,7 +3,7 @@ import WarrenManagementModel
 
 /// A queue will be deleted before its delayed messages are due. It expires while it has no consumer, even with messages, and its
 /// messages are not dead-lettered (RabbitMQ, "Time-to-Live and Expiration": queue TTL).
-struct QueueExpires: Rule {
+struct QueueExpires: ProblemRule {
     static let kind = Problem.Kind.queueExpires
     static let layer = Layer.symptom(.disappearing)
 
@@ -11,7 +11,7 @@ struct QueueExpires: Rule {
     let lifetime: Seconds
     let delay: Seconds
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
             guard queue.record.consumerCount == 0, let expires = queue.rules.expires,
                 let (messages, delay) = delayedMessages(of: queue), messages > 0, delay > expires
@@ -22,7 +22,7 @@ struct QueueExpires: Rule {
                 return nil
             }
             return Self(messages: messages, lifetime: lifetime, delay: Seconds(milliseconds: delay))
-                .finding(.warning, queue.object, lasted: 0)
+                .detection(.warning, queue.object, lasted: 0)
         }
     }
 

@@ -3,7 +3,7 @@ import WarrenManagementModel
 import WarrenTopology
 
 /// A running shovel publishes messages that reach no queue. The broker reports no error for it.
-struct ShovelWithoutTarget: Rule {
+struct ShovelWithoutTarget: ProblemRule {
     static let kind = Problem.Kind.shovelWithoutTarget
     static let layer = Layer.symptom(.disappearing)
     static let needs = [Source.shovels, .queues, .exchanges, .bindings]
@@ -13,11 +13,12 @@ struct ShovelWithoutTarget: Rule {
     /// Whether it holds the messages instead of dropping them, as a local shovel does for a missing queue.
     let isStuck: Bool
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         facts.observed.shovels.values.compactMap { record in
             let shovel = record.forwarder
             let runningFor = record.ran.duration { $0 }
-            // A new shovel may have declared its queue since the queues were read. At first they are read at each refresh.
+            // A new shovel may have declared its queue since the queues were read. At startup, they are read on every
+            // refresh.
             let ranFromStart = facts.watched - runningFor < facts.lag
             guard runningFor >= (ranFromStart ? facts.lag : facts.periods.recent), let destination = shovel.destination,
                 facts.targets(of: shovel) == []
@@ -29,7 +30,7 @@ struct ShovelWithoutTarget: Rule {
             guard isStuck || moved > 0 else { return nil }
             let exchange = BrokerObject(
                 .exchange, destination.isQueue ? "" : destination.id.name, in: destination.id.vhost)
-            return Self(destination: destination, isStuck: isStuck).finding(
+            return Self(destination: destination, isStuck: isStuck).detection(
                 isStuck ? .warning : .critical, shovel.object, with: [source?.object, exchange].compactMap { $0 },
                 lasted: 0)
         }

@@ -3,12 +3,12 @@ import WarrenManagementModel
 
 /// A stream confirms the messages of a named publisher and stores none of them, because it has seen higher publishing IDs
 /// under that name (RabbitMQ, "Streams": deduplication of published messages).
-struct StreamDuplicates: Rule {
+struct StreamDuplicates: ProblemRule {
     static let kind = Problem.Kind.streamDuplicates
     static let layer = Layer.symptom(.disappearing)
     static let needs: [Source] = [.streamPublishers, .queues]
 
-    /// A publisher that has restarted sends its last messages again on purpose, and has new ones within this time.
+    /// A publisher that has restarted resends its last messages on purpose, but reaches new ones within this time.
     private static let resendTime: Seconds = 45
 
     let client: Client?
@@ -16,7 +16,7 @@ struct StreamDuplicates: Rule {
     let perSecond: Double
     let stored: Int
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         facts.observed.streamPublishers.values.sorted { $0.info.reference ?? "" < $1.info.reference ?? "" }.compactMap {
             publisher, confirmed in
             guard let record = facts.observed.queues[publisher.queue], let stored = record.latest?.total else {
@@ -32,7 +32,7 @@ struct StreamDuplicates: Rule {
                 client: facts.client(of: publisher.connection, in: publisher.queue.vhost),
                 name: publisher.reference ?? "",
                 perSecond: confirmed.rate(over: window), stored: stored)
-            return cause.finding(.critical, .queue(publisher.queue), lasted: window, chart: (.publishes, confirmed))
+            return cause.detection(.critical, .queue(publisher.queue), lasted: window, chart: (.publishes, confirmed))
         }
     }
 

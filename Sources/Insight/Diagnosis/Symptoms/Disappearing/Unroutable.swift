@@ -4,27 +4,29 @@ import WarrenTopology
 
 /// Published messages match no binding, so the broker drops them or returns them.
 ///
-/// The broker counts them for each virtual host and channel, but not for each exchange. An exchange is to blame if it passes on
-/// fewer messages than it gets; one that routes to several queues can hide that.
-struct Unroutable: Rule {
+/// The broker counts them per virtual host and per channel, but not per exchange. An exchange is blamed if it routes
+/// fewer messages than it receives. Routing to several queues can hide that.
+struct Unroutable: ProblemRule {
     static let kind = Problem.Kind.unroutable
     static let layer = Layer.symptom(.disappearing)
     static let needs: [Source] = [.vhosts, .channels]
     static let explains: Set<Problem.Kind> = [.silentPublisher]
 
-    /// So many messages may be published before their binding exists, as when an application starts.
+    /// This many messages may be published before their binding exists, for example when an application starts.
     private static let toleratedMessages = 4
-    /// An exchange is to blame if it lacks at least this share of the unexplained messages.
+    /// An exchange is blamed if it fails to route at least this share of the unexplained messages.
     private static let blamedShare = 1.0 / 3
-    /// The rates are of different moments, so they never add up exactly. Beside messages that are dropped on purpose, those of
-    /// the vhost must be this many times as many, or those of one exchange this share of them.
+    /// Rates are sampled at different moments, so they never add up exactly. If some messages are dropped on purpose,
+    /// the rate of a vhost or an exchange must exceed their rate times this factor.
     private static let besideIntended = (ofVhost: 2.0, ofExchange: 0.1)
 
     /// The types of exchanges at which consumers choose what they want.
     private static let subscriptionTypes: Set<String> = ["topic", "fanout", "headers"]
+    /// The types of exchanges that store a message even if it matches no binding. Both come from plugins.
+    private static let storingTypes: Set<String> = ["x-delayed-message", "x-recent-history"]
 
     let perSecond: Double
-    /// The time over which that rate is the average.
+    /// The time over which that rate is averaged.
     let period: Seconds
     let isReturned: Bool
     let clients: [Client]
@@ -33,29 +35,30 @@ struct Unroutable: Rule {
     /// Whether the publisher may announce things without caring whether anything subscribes to them.
     let mayBeIntended: Bool
 
-    /// An exchange that gets messages, and how many of them a second it does not pass on.
+    /// An exchange that receives messages, and how many of them per second it does not route.
     private struct Suspect {
         let exchange: Observations.Tracked<ExchangeInfo>
         let missing: Double
         let isOptional: Bool
     }
 
-    static func find(in facts: Facts) -> [Finding] {
-        facts.observed.vhosts.values.flatMap { findings(in: $0, facts) }
+    static func find(in facts: Facts) -> [Detection] {
+        facts.observed.vhosts.values.flatMap { detections(in: $0, facts) }
     }
 
-    private static func findings(in vhost: Observations.Tracked<VhostInfo>, _ facts: Facts) -> [Finding] {
+    private static func detections(in vhost: Observations.Tracked<VhostInfo>, _ facts: Facts) -> [Detection] {
         let name = vhost.info.name
         let counter = vhost.history.map(\.unroutable)
         guard let (rate, window) = facts.steadyRate(of: counter, slack: { _ in toleratedMessages }) else { return [] }
         let exchanges = facts.observed.exchanges.values.filter {
             $0.info.vhost.exact == name.exact && $0.history.last?.published ?? 0 > 0
         }
-        // Exchanges must have been seen twice to tell which one it is.
+        // The exchanges must have been listed twice to show which one is at fault.
         let hasWaited = window > facts.periods.recent && facts.watched > facts.lag && !awaitsExchanges(facts)
         let seenOnce = exchanges.filter { $0.history.span == 0 }
         let mayBeOptional = seenOnce.contains { isOptional($0.info, facts) }
-        guard seenOnce.isEmpty || hasWaited && !mayBeOptional else { return [] }
+        let canReportUnattributed = hasWaited && !mayBeOptional
+        guard seenOnce.isEmpty || canReportUnattributed else { return [] }
         let suspects = exchanges.filter { $0.history.map(\.published).change(over: window) > 0 }.map {
             Suspect(exchange: $0, missing: $0.unrouted.rate(over: window), isOptional: isOptional($0.info, facts))
         }.sorted { ($0.missing, $0.exchange.info.id) > ($1.missing, $1.exchange.info.id) }
@@ -69,7 +72,8 @@ struct Unroutable: Rule {
             let intended = optional.reduce(0) { $0 + $1.unrouted.rate(over: period) }
             return counter.rate(over: period) > besideIntended.ofVhost * intended
         }
-        let mayBeOther = intended == 0 || (exceedsIntended && !others.isEmpty)
+        let hasUnintendedLoss = exceedsIntended && !others.isEmpty
+        let mayBeOther = intended == 0 || hasUnintendedLoss
         let showsInVhost = mayBeOther && !areAllIntended(counter, among: exchanges, facts)
         let showsInExchange = worst.map { suspect in
             let isSteady = facts.steadyRate(of: suspect.exchange.unrouted, slack: { _ in toleratedMessages }) != nil
@@ -79,7 +83,7 @@ struct Unroutable: Rule {
         guard showsInVhost || showsInExchange == true else { return [] }
 
         let channels = facts.channels(in: name).filter { $0.history.map(\.unroutable).change(over: window) > 0 }
-        func finding(_ exchange: ExchangeInfo?, perSecond: Double, namesClients: Bool) -> Finding {
+        func detection(_ exchange: ExchangeInfo?, perSecond: Double, namesClients: Bool) -> Detection {
             let bindings = exchange.flatMap { facts.routing?.exchanges[$0.id]?.bindings }
             let cause = Self(
                 perSecond: perSecond, period: window,
@@ -90,7 +94,7 @@ struct Unroutable: Rule {
             let queues = (bindings ?? []).filter { $0.destinationType == .queue }.map {
                 BrokerObject.queue($0.destinationID)
             }
-            return cause.finding(
+            return cause.detection(
                 cause.isReturned || cause.mayBeIntended ? .warning : .critical,
                 exchange.map { .exchange($0.id) } ?? BrokerObject(.vhost, name),
                 with: queues.filter { facts.isOpen(.silentPublisher, $0) },
@@ -102,11 +106,11 @@ struct Unroutable: Rule {
                 || facts.steadyRate(of: suspect.exchange.unrouted, slack: { _ in toleratedMessages }) != nil
         }
         guard leaking.count <= 1 else {
-            return leaking.map { finding($0.exchange.info, perSecond: $0.missing, namesClients: false) }
+            return leaking.map { detection($0.exchange.info, perSecond: $0.missing, namesClients: false) }
         }
         let blamed = leaking.first ?? (others.count == 1 ? others[0] : nil)
         return [
-            finding(blamed?.exchange.info, perSecond: max(rate - intended, blamed?.missing ?? 0), namesClients: true)
+            detection(blamed?.exchange.info, perSecond: max(rate - intended, blamed?.missing ?? 0), namesClients: true)
         ]
     }
 
@@ -137,11 +141,12 @@ struct Unroutable: Rule {
         facts.has(.exchanges) && facts.observed.timeRead(.exchanges) == 0
     }
 
-    /// Whether it loses nothing that matters by routing a message to no queue. The two plugins keep such messages.
+    /// Whether nothing that matters is lost when this exchange routes a message to no queue.
     private static func isOptional(_ exchange: ExchangeInfo, _ facts: Facts) -> Bool {
-        Purpose.optionalEvents.matches(exchange.name)
-            || ["x-delayed-message", "x-recent-history"].contains(exchange.type)
-            || exchange.name.isEmpty && facts.vhostsWithReplies.contains(exchange.vhost.exact)
+        if Purpose.optionalEvents.matches(exchange.name) { return true }
+        if let type = exchange.type, storingTypes.contains(type) { return true }
+        // The default exchange may be counting direct replies as dropped.
+        return exchange.name.isEmpty && facts.vhostsWithReplies.contains(exchange.vhost.exact)
     }
 
     var size: Double { perSecond }

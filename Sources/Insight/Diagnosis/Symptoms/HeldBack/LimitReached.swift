@@ -2,20 +2,21 @@ import WarrenBasics
 import WarrenManagementModel
 
 /// A virtual host, a user or a connection has as many connections, queues or channels as it may have, so the broker refuses more.
-struct LimitReached: Rule {
+struct LimitReached: ProblemRule {
     static let kind = Problem.Kind.limitReached
     static let layer = Layer.symptom(.heldBack)
     static let needs: [Source] = [.limits, .connections]
     static let explains: Set<Problem.Kind> = [.connectionChurn]
 
-    /// A client that asks for a lower limit has asked for just the few channels that it needs.
+    /// A client that negotiates a lower limit has asked for exactly the channels it needs, so reaching it is no
+    /// problem.
     private static let minChannelLimit = 10
 
     /// "max-connections", "max-queues", "max-channels" or "channel_max".
     let name: String
     let limit: Int
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         let observed = facts.observed
         let connections = observed.connections.values.map(\.info)
         func used(_ limit: LimitInfo, of owner: (ConnectionInfo) -> String?) -> Int {
@@ -37,11 +38,15 @@ struct LimitReached: Rule {
         }.map {
             (LimitInfo(owner: $0.name, name: "channel_max", value: $0.channelMax ?? 0), Client($0).object)
         }
-        return (vhosts + users + full).map { Self(name: $0.name, limit: $0.value).finding(.warning, $1, lasted: 0) }
+        return (vhosts + users + full).map { Self(name: $0.name, limit: $0.value).detection(.warning, $1, lasted: 0) }
     }
 
     private var noun: String {
-        name == LimitInfo.queues ? "queue" : name == LimitInfo.connections ? "connection" : "channel"
+        switch name {
+        case LimitInfo.queues: "queue"
+        case LimitInfo.connections: "connection"
+        default: "channel"
+        }
     }
 
     var summary: String { "has reached its limit of \(limit.counting(noun)), so new ones are refused" }

@@ -2,19 +2,19 @@ import WarrenBasics
 import WarrenManagementModel
 
 /// The broker keeps refusing logins, as when a client still has an old password.
-struct LoginsRefused: Rule {
+struct LoginsRefused: ProblemRule {
     static let kind = Problem.Kind.loginsRefused
     static let layer = Layer.symptom(.heldBack)
     static let needs = [Source.logins]
     static let explains: Set<Problem.Kind> = [.connectionChurn]
 
-    /// A person may mistype a password so many times.
+    /// A person may mistype a password this many times.
     private static let toleratedRefusals = 4
 
     let perSecond: Double
     let protocols: [String]
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         let rising = facts.observed.refusedLogins.values.compactMap { info, count in
             facts.steadyRate(of: count, slack: { _ in toleratedRefusals }).map {
                 (name: info.protocol, rate: $0.rate, count: count)
@@ -23,7 +23,7 @@ struct LoginsRefused: Rule {
         guard let worst = rising.max(by: { $0.rate < $1.rate }) else { return [] }
         let cause = Self(perSecond: rising.map(\.rate).reduce(0, +), protocols: Set(rising.map(\.name)).sorted())
         let lasted = worst.count.risingFor(atRate: worst.rate, minGap: facts.periods.recent)
-        return [cause.finding(.warning, .broker, lasted: lasted, chart: (.refusals, worst.count))]
+        return [cause.detection(.warning, .broker, lasted: lasted, chart: (.refusals, worst.count))]
     }
 
     var size: Double { perSecond }

@@ -2,7 +2,7 @@ import WarrenBasics
 import WarrenManagementModel
 
 /// Flow control keeps slowing a publisher down, because a queue or the disk cannot keep up (RabbitMQ, "Flow Control").
-struct PublisherHeldBack: Rule {
+struct PublisherHeldBack: ProblemRule {
     static let kind = Problem.Kind.publisherHeldBack
     static let layer = Layer.symptom(.heldBack)
     static let needs = [Source.channels]
@@ -11,15 +11,15 @@ struct PublisherHeldBack: Rule {
     let seconds: Seconds
     let perSecond: Double
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         facts.observed.inFlow.sorted { $0.key < $1.key }.compactMap { name, states in
-            // One look without the state does not end it, and two in a row remove the timeline.
+            // The timeline survives one reading without flow control, and is removed after two in a row.
             guard states.span >= facts.lag, let channel = facts.observed.channels[name],
                 let client = facts.client(of: channel.info)
             else { return nil }
             let published = channel.history.map(\.published)
-            // Every burst meets flow control for a while.
-            return Self(client: client, seconds: states.span, perSecond: published.rate(over: states.span)).finding(
+            // Every burst triggers flow control briefly, so that alone is only a note.
+            return Self(client: client, seconds: states.span, perSecond: published.rate(over: states.span)).detection(
                 states.span >= facts.patience ? .warning : .info, client.object, lasted: states.span,
                 chart: (.publishes, published))
         }

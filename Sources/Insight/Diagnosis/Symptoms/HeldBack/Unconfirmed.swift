@@ -2,7 +2,7 @@ import WarrenBasics
 import WarrenManagementModel
 
 /// A publisher waits for confirms, and none arrives.
-struct Unconfirmed: Rule {
+struct Unconfirmed: ProblemRule {
     static let kind = Problem.Kind.unconfirmed
     static let layer = Layer.symptom(.heldBack)
     static let needs = [Source.channels]
@@ -14,7 +14,7 @@ struct Unconfirmed: Rule {
     let waiting: Int
     let seconds: Seconds
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         guard facts.hasCounters else { return [] }
         return facts.observed.unconfirmed.sorted { $0.key < $1.key }.compactMap { name, waits in
             guard let channel = facts.observed.channels[name], let client = facts.client(of: channel.info) else {
@@ -26,7 +26,7 @@ struct Unconfirmed: Rule {
                 channel.history.map(\.published).change(over: seconds) <= channel.info.messagesUnconfirmed ?? 0
             else { return nil }
             return Self(client: client, waiting: channel.info.messagesUnconfirmed ?? 0, seconds: seconds)
-                .finding(
+                .detection(
                     .warning, client.object, lasted: seconds, chart: (.publishes, channel.history.map(\.published)))
         }
     }

@@ -6,14 +6,14 @@ import WarrenBasics
 struct Approach: Sendable {
     /// The periods over which the troughs are compared. They do not depend on the patience, which is about consumers.
     private static let periods: [Seconds] = [120, 540, 3_000]
-    /// A trend is trusted for this many times as long as it was seen.
+    /// A trend is extrapolated for at most this many times the period in which it was observed.
     private static let reach = 5.0
-    /// Each of the two steps from trough to trough must have this share of the whole rise. One jump is no trend.
+    /// Each of the two steps between troughs must have this share of the whole rise, so that one jump is not a trend.
     private static let minStepShare = 0.25
     /// A level is close to its limit once it has stayed there for this long.
     private static let minCloseTime: Seconds = 30
 
-    /// How far the level is from the limit; not positive beyond it.
+    /// How far the level is from the limit; zero or negative once it has been reached.
     let room: Int
     /// Nil unless it is rising.
     let perSecond: Double?
@@ -26,7 +26,7 @@ struct Approach: Sendable {
     /// - Parameters:
     ///   - levels: What is used, over time.
     ///   - closeFrom: The level that is a problem even if it does not rise.
-    ///   - earlier: What was reported before. Its rise lasts while the level keeps heading for the limit.
+    ///   - earlier: The previous result. Its trend continues for as long as the level keeps moving towards the limit.
     init?(_ levels: Timeline<Int>, limit: Int, closeFrom: Int, earlier: Approach?) {
         guard let level = levels.last else { return nil }
         let room = limit - level

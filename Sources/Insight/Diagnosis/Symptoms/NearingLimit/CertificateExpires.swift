@@ -1,22 +1,22 @@
 import WarrenBasics
 import WarrenManagementModel
 
-/// A certificate of a node's listener will soon expire, or has.
-struct CertificateExpires: Rule {
+/// A certificate of a node's listener will expire soon, or has expired.
+struct CertificateExpires: ProblemRule {
     static let kind = Problem.Kind.certificateExpires
     static let layer = Layer.symptom(.nearingLimit)
     static let needs = [Source.certificates]
 
-    /// The one that expires first comes first.
+    /// Sorted by expiry, earliest first.
     let certificates: [ExpiringCertificate]
     /// Seconds since 1970.
     let now: Seconds
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         Dictionary(grouping: facts.observed.certificates, by: \.node).map { node, listed in
             let certificates = listed.sorted { $0.expiresAt ?? .infinity < $1.expiresAt ?? .infinity }
-            // Clients may still get another certificate than the file has, so it is never critical.
-            return Self(certificates: certificates, now: facts.wallClock + facts.now).finding(
+            // Clients may be served a different certificate from the one in the file, so this is never critical.
+            return Self(certificates: certificates, now: facts.wallClock + facts.now).detection(
                 .warning, BrokerObject(.node, node), lasted: 0)
         }
     }

@@ -2,7 +2,7 @@ import WarrenBasics
 import WarrenManagementModel
 
 /// A connection opens more and more channels, and uses few of them.
-struct ChannelLeak: Rule {
+struct ChannelLeak: ProblemRule {
     static let kind = Problem.Kind.channelLeak
     static let layer = Layer.symptom(.nearingLimit)
     static let needs = [Source.connections]
@@ -10,7 +10,7 @@ struct ChannelLeak: Rule {
 
     /// Pools of channels are usually smaller than this.
     private static let minChannels = 50
-    /// At most so many connections are followed one by one.
+    /// At most this many connections are polled individually.
     private static let maxConnectionsInDoubt = 5
 
     let client: Client
@@ -18,7 +18,7 @@ struct ChannelLeak: Rule {
     let perSecond: Double
     let limit: Int?
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         facts.observed.connections.values.compactMap { connection in
             let counts = connection.channels
             guard let count = counts.last, count >= minChannels else { return nil }
@@ -32,7 +32,7 @@ struct ChannelLeak: Rule {
                 client: client, channels: count, perSecond: rate,
                 limit: connection.info.channelMax.flatMap { $0 > 0 ? $0 : nil }
             )
-            .finding(
+            .detection(
                 .warning, client.object, with: client.user.map { facts.limitedUser($0) } ?? [],
                 lasted: counts.notFallenFor, chart: (.channels, counts))
         }
@@ -53,7 +53,7 @@ struct ChannelLeak: Rule {
         }
     }
 
-    /// A service that starts a consumer for each of many tenants is no leak.
+    /// A service that starts a consumer for each of many tenants is not leaking channels.
     private static func usesItsChannels(_ connection: Observations.Connection, _ facts: Facts) -> Bool {
         facts.consumingChannels[connection.info.name] ?? 0 >= (connection.channels.last ?? 0) / 2
     }
@@ -81,24 +81,26 @@ struct ChannelLeak: Rule {
 }
 
 extension Facts {
-    /// A count that has grown by less has not risen in each third of a period.
+    /// The smallest growth that can include a rise in each third of a period.
     private static let minLeaked = 3
 
-    /// The rate at which a count rises and never falls; nil if it does not. A pool that fills at a start stops within a minute,
-    /// so a count that was watched for less must be far older than that.
+    /// The rate per second at which a count rises without ever falling; nil if it does not.
+    ///
+    /// A pool that fills at startup stops growing within a minute. So in a short window, the count must be too large to
+    /// have built up recently at that rate.
     func leakRate(of counts: Timeline<Int>) -> Double? {
         let short = counts.span >= lag && counts.span < patience ? [counts.span] : []
         return (short + periods.all.dropFirst()).lazy.compactMap { window in
             // In a short check, one late reading leaves a third of the window without a change.
             let steady = counts.growth(over: window) ?? (window < self.patience ? counts.growthAtEachChange : nil)
-            guard let growth = steady, growth >= Self.minLeaked, counts.unchangedFor < window / 3,
-                window >= self.periods.trend || Double(counts.last ?? 0) * window >= Double(growth) * self.periods.trend
-            else { return nil }
+            guard let growth = steady, growth >= Self.minLeaked, counts.unchangedFor < window / 3 else { return nil }
+            let hasGrownForLong = Double(counts.last ?? 0) * window >= Double(growth) * self.periods.trend
+            guard window >= self.periods.trend || hasGrownForLong else { return nil }
             return counts.rate(over: window)
         }.first
     }
 
-    /// A user as an object of a problem, if its limit is one too.
+    /// The user as an object of a problem if it has reached a limit; otherwise empty.
     func limitedUser(_ name: String) -> [BrokerObject] {
         [BrokerObject(.user, name)].filter { isOpen(.limitReached, $0) }
     }

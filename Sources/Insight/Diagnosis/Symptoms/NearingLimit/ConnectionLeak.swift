@@ -1,9 +1,9 @@
 import WarrenBasics
 import WarrenManagementModel
 
-/// One user opens more and more connections from one host, and leaves them idle. The times at which they were opened tell that
-/// at the first look.
-struct ConnectionLeak: Rule {
+/// One user opens more and more connections from one host, and leaves them idle. The times at which they were opened
+/// show this in the first reading.
+struct ConnectionLeak: ProblemRule {
     static let kind = Problem.Kind.connectionLeak
     static let layer = Layer.symptom(.nearingLimit)
     static let needs = [Source.connections]
@@ -17,13 +17,13 @@ struct ConnectionLeak: Rule {
     let connections: Int
     let perSecond: Double
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         let busy = Set(
             facts.observed.channels.values.filter {
                 $0.info.consumerCount ?? 0 > 0 || $0.history.map(\.published).change(over: facts.patience) > 1
             }
             .compactMap(\.info.connectionName))
-        // A device or a stream client has no channels, so it cannot be told whether it is idle.
+        // MQTT and stream clients have no channels, so there is no way to tell whether they are idle.
         let idle = facts.observed.connections.values.map(\.info).filter {
             $0.protocol?.hasSuffix("0-9-1") != false && !busy.contains($0.name)
         }
@@ -39,10 +39,13 @@ struct ConnectionLeak: Rule {
             let name = names.count == 1 ? newest.client.given : newest.client.given.flatMap { NamePattern($0)?.text }
             let subject = BrokerObject(
                 .connection, name ?? "\(newest.user ?? "")@\(newest.peerHost ?? "")", in: newest.vhost ?? "")
-            // Some were opened in each third of a window. A pool is opened at once.
+            // A leak opens connections in each third of a window, whereas a pool opens them all at once.
             let window = facts.periods.forTrends.first { window in
-                (0..<3).allSatisfy { third in ages.contains { Int(max(0, $0 - ages[0]) * 3 / window) == third } }
-                    && ages[0] < window / 3 + facts.lag && oldest >= window
+                let hasOneInEachThird = (0..<3).allSatisfy { third in
+                    ages.contains { Int(max(0, $0 - ages[0]) * 3 / window) == third }
+                }
+                let isStillOpening = ages[0] < window / 3 + facts.lag
+                return hasOneInEachThird && isStillOpening && oldest >= window
             }
             guard window != nil || facts.isOpen(kind, subject) else { return nil }
             let span = window ?? facts.periods.trend
@@ -52,7 +55,7 @@ struct ConnectionLeak: Rule {
                 user: newest.user, host: newest.peerHost, connections: group.count,
                 perSecond: Double(ages.count { $0 <= span }) / span
             )
-            .finding(.warning, subject, with: [Client(newest).object] + owners + vhost, lasted: oldest)
+            .detection(.warning, subject, with: [Client(newest).object] + owners + vhost, lasted: oldest)
         }
     }
 

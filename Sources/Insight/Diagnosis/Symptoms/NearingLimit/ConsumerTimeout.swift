@@ -3,17 +3,17 @@ import WarrenManagementModel
 
 /// A delivery is close to the consumer timeout, or has exceeded it and was delivered again (RabbitMQ, "Consumers": delivery
 /// acknowledgement timeout).
-struct ConsumerTimeout: Rule {
+struct ConsumerTimeout: ProblemRule {
     static let kind = Problem.Kind.consumerTimeout
     static let layer = Layer.symptom(.nearingLimit)
     static let explains = StuckConsumer.explains.union([.redeliveryLoop, .workRepeats])
 
-    /// The share of the timeout from which a delivery is close to it.
+    /// A delivery is close to the timeout once it has been held for this share of it.
     private static let nearShare = 0.6
-    /// The shares of the timeout that a wait and a pause between two deliveries must have to be that timeout. The samples miss
-    /// a part of each.
+    /// A wait, or a pause between two deliveries, counts as a timeout if it lasts this share of the timeout. The
+    /// samples miss part of each.
     private static let observedShare = (ofWait: 0.9, ofPause: 0.8)
-    /// After each timeout, so many samples may find the message ready.
+    /// After each timeout, this many samples may find the message ready.
     private static let samplesBetweenDeliveries = 2
 
     let client: Client?
@@ -21,7 +21,7 @@ struct ConsumerTimeout: Rule {
     let timeoutSeconds: Seconds
     let hasTimedOut: Bool
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
             // Between a timeout and the next delivery, the queue has no consumer that holds anything.
             let earlier = facts.problem(kind, of: queue.object)?.cause as? Self
@@ -29,7 +29,7 @@ struct ConsumerTimeout: Rule {
                 earlier != nil && queue.latest.total > 0 && queue.settled.change(over: facts.patience) == 0
                 && queue.history.map { $0.unacked > 0 }.unchangedFor < facts.patience
             return (Self(queue) ?? (isBetween ? earlier : nil)).map {
-                $0.finding(
+                $0.detection(
                     .warning, queue.object, lasted: $0.heldSeconds, chart: (.unacked, queue.history.map(\.unacked)))
             }
         }
@@ -88,7 +88,7 @@ struct ConsumerTimeout: Rule {
 }
 
 extension QueueFacts {
-    /// Nil if it has none, or if the broker does not say.
+    /// The consumer's acknowledgement timeout; nil if it has none, or if the broker does not report it.
     func timeout(of consumer: Consumer) -> Seconds? {
         // Since RabbitMQ 4.3, a classic queue ignores the timeout that the API still shows for its consumers.
         let broker = facts.observed.capabilities

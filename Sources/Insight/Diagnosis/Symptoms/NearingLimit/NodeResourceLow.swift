@@ -2,14 +2,14 @@ import WarrenBasics
 import WarrenManagementModel
 
 /// A node's memory is near the limit at which all publishers are blocked (RabbitMQ, "Memory Threshold and Limit").
-struct MemoryLow: Rule {
+struct MemoryLow: ProblemRule {
     static let kind = Problem.Kind.memoryLow
     static let layer = Layer.symptom(.nearingLimit)
     static let needs = [Source.nodes]
     /// Its summary names the transaction too, so one line is enough.
     static let explains: Set<Problem.Kind> = [.openTransaction]
 
-    /// From this share of the limit, one garbage collection can set off the alarm.
+    /// Above this share of the limit, one garbage collection can set off the alarm.
     private static let closeShare = 0.9
     /// Below this share no rise is reported, because a node's memory grows quickly whenever its load does.
     private static let minShare = 0.5
@@ -18,7 +18,7 @@ struct MemoryLow: Rule {
     let approach: Approach
     let use: ByteUse
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         facts.observed.resources.compactMap { name, node in
             let subject = BrokerObject(.node, name)
             let earlier = facts.problem(kind, of: subject)?.cause as? Self
@@ -28,7 +28,7 @@ struct MemoryLow: Rule {
                     earlier: earlier?.approach)
             else { return nil }
             let use = ByteUse(.memory, on: name, grown: approach.grown, facts)
-            return Self(gauge: gauge, approach: approach, use: use).finding(
+            return Self(gauge: gauge, approach: approach, use: use).detection(
                 .warning, subject, with: use.objects, lasted: approach.lasted, chart: (.memory, node.memory))
         }
     }
@@ -48,32 +48,32 @@ struct MemoryLow: Rule {
 }
 
 /// A node's free disk space is near the limit at which all publishers are blocked (RabbitMQ, "Free Disk Space Alarms").
-struct DiskLow: Rule {
+struct DiskLow: ProblemRule {
     static let kind = Problem.Kind.diskLow
     static let layer = Layer.symptom(.nearingLimit)
     static let needs = [Source.nodes]
 
-    /// So few bytes above the limit can be gone between two of the node's checks.
-    private static let closeRoom = 50_000_000
-    /// The size of a stream's segments unless it sets one.
-    private static let defaultSegmentSize = 500_000_000
+    /// A node can use up this many bytes between two of its disk checks.
+    private static let closeRoomBytes = 50_000_000
+    /// The size of a stream's segments, unless the stream sets its own.
+    private static let defaultSegmentBytes = 500_000_000
 
     let gauge: NodeResources.Gauge
     let approach: Approach
     let use: ByteUse
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         facts.observed.resources.compactMap { name, node in
             let subject = BrokerObject(.node, name)
             let earlier = facts.problem(kind, of: subject)?.cause as? Self
             guard let gauge = node.latest.disk,
                 let approach = Approach(
-                    node.freeDisk.map { -$0 }, limit: -gauge.limit, closeFrom: -gauge.limit - closeRoom,
+                    node.freeDisk.map { -$0 }, limit: -gauge.limit, closeFrom: -gauge.limit - closeRoomBytes,
                     earlier: earlier?.approach),
-                approach.room <= closeRoom || !isWithinRetention(approach, on: name, facts)
+                approach.room <= closeRoomBytes || !isWithinRetention(approach, on: name, facts)
             else { return nil }
             let use = ByteUse(.disk, on: name, grown: approach.grown, facts)
-            return Self(gauge: gauge, approach: approach, use: use).finding(
+            return Self(gauge: gauge, approach: approach, use: use).detection(
                 .warning, subject, with: use.objects, lasted: approach.lasted, chart: (.freeDisk, node.freeDisk))
         }
     }
@@ -85,7 +85,7 @@ struct DiskLow: Rule {
         }
         let bounds = growing.compactMap { stream in
             stream.rules["max-length-bytes"]?.integerValue.map { retained in
-                let segment = stream.rules["stream-max-segment-size-bytes"]?.integerValue ?? defaultSegmentSize
+                let segment = stream.rules["stream-max-segment-size-bytes"]?.integerValue ?? defaultSegmentBytes
                 return Double(retained) + Double(segment)
             }
         }
@@ -111,12 +111,12 @@ struct DiskLow: Rule {
 }
 
 /// A node is running out of file descriptors. There is no alarm for that, and the health checks still pass.
-struct DescriptorsLow: Rule {
+struct DescriptorsLow: ProblemRule {
     static let kind = Problem.Kind.descriptorsLow
     static let layer = Layer.symptom(.nearingLimit)
     static let needs = [Source.nodes]
 
-    /// From this share of the limit, the clients of one failed node would not fit.
+    /// Above this share of the limit, there would be no room for the clients of a failed node.
     private static let closeShare = 0.8
     /// Below this share no rise is reported, because clients connect in waves.
     private static let minShare = 0.5
@@ -126,7 +126,7 @@ struct DescriptorsLow: Rule {
     /// The user with the most connections to the node, if these take at least half of the descriptors.
     let user: (name: String, connections: Int)?
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         facts.observed.resources.compactMap { name, node in
             let subject = BrokerObject(.node, name)
             let earlier = facts.problem(kind, of: subject)?.cause as? Self
@@ -140,7 +140,7 @@ struct DescriptorsLow: Rule {
                 (name: $0.key.wrappedValue, connections: $0.value.count)
             }
             let user = counts.first { $0.connections * 2 > gauge.level }
-            return Self(gauge: gauge, approach: approach, user: user).finding(
+            return Self(gauge: gauge, approach: approach, user: user).detection(
                 .warning, subject, with: user.map { [BrokerObject(.user, $0.name)] } ?? [], lasted: approach.lasted,
                 chart: (.descriptors, node.descriptors))
         }

@@ -2,7 +2,7 @@ import WarrenBasics
 import WarrenManagementModel
 
 /// A queue is at its length limit, so it drops, dead-letters or refuses messages.
-struct QueueFull: Rule {
+struct QueueFull: ProblemRule {
     static let kind = Problem.Kind.queueFull
     static let layer = Layer.symptom(.nearingLimit)
     static let explains: Set<Problem.Kind> = [.deadLettersArriving, .messagesDisappear, .unconfirmed]
@@ -19,15 +19,18 @@ struct QueueFull: Rule {
     /// Nil if deliveries are not counted.
     let outPerSecond: Double?
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
             guard let limit = queue.reachedLimit, queue.role != .buffer else { return nil }
             let unread = queue.history.map(\.unread)
-            // A full queue loses messages to a single burst too. Dead letters that arrive are in no counter of its own.
-            let burst = [facts.periods.recent, facts.patience, facts.periods.trend].first {
+            // A full queue also loses messages to a single burst.
+            let burstWindow = [facts.periods.recent, facts.patience, facts.periods.trend].first {
                 $0 <= queue.soundFor && unread.change(over: $0) > queue.unreadSlack(over: $0)
             }
-            .flatMap { queue.published.change(over: $0) >= unread.change(over: $0) ? unread.rate(over: $0) : nil }
+            let burst = burstWindow.flatMap {
+                queue.published.change(over: $0) >= unread.change(over: $0) ? unread.rate(over: $0) : nil
+            }
+            // The queue's own counters do not include the dead letters that arrive.
             let arriving =
                 queue.role == .deadLetters
                 ? queue.failingSources.compactMap { $0.discardRate ?? $0.unreadRate }.reduce(0, +) : 0
@@ -35,12 +38,13 @@ struct QueueFull: Rule {
                 queue.unreadRate ?? burst
                 ?? (arriving > 0 && queue.ready.change(over: facts.periods.recent) == 0 ? arriving : nil)
             let lasted = queue.ready.duration { Double($0) >= sameLengthShare * Double(queue.latest.ready) }
-            guard rate != nil || queue.latest.ready > 0 && lasted >= facts.periods.recent else { return nil }
+            let hasStayedFull = queue.latest.ready > 0 && lasted >= facts.periods.recent
+            guard rate != nil || hasStayedFull else { return nil }
             let cause = Self(
                 limit: limit, perSecond: rate, refuses: queue.rules.refusesWhenFull, fate: queue.deadLetterFate,
                 head: queue.head,
                 outPerSecond: queue.isCounted ? queue.delivered.rate(over: facts.patience) : nil)
-            return cause.finding(
+            return cause.detection(
                 cause.severity(of: queue), queue.object,
                 with: cause.refuses ? [] : cause.fate.objects(in: queue.id.vhost), lasted: lasted,
                 chart: (.ready, queue.ready))
@@ -51,13 +55,15 @@ struct QueueFull: Rule {
     private var keepsLatest: Bool { limit == .messages(1) && !refuses }
 
     private func severity(of queue: QueueFacts) -> Problem.Severity {
-        if keepsLatest || limit == .messages(0) && !fate.isLost { return .info }
+        let onlyForwards = limit == .messages(0) && !fate.isLost
+        if keepsLatest || onlyForwards { return .info }
         guard perSecond != nil else {
-            let hasOtherClients = queue.facts.observed.connections.values.contains {
-                $0.info.vhost.exact == queue.id.vhost.exact && ($0.info.isMQTT || $0.info.hasSessions)
+            let hasOtherClients = queue.facts.observed.connections.values.contains { connection in
+                guard connection.info.vhost.exact == queue.id.vhost.exact else { return false }
+                return connection.info.isMQTT || connection.info.hasSessions
             }
-            return hasOtherClients && queue.role == .work && queue.latest.published == 0 || !queue.isCounted
-                ? .warning : .info
+            let mayHaveUncountedPublishers = hasOtherClients && queue.role == .work && queue.latest.published == 0
+            return mayHaveUncountedPublishers || !queue.isCounted ? .warning : .info
         }
         guard refuses else { return fate.isLost ? .critical : .warning }
         // Only a publisher with confirms learns of the refusal.

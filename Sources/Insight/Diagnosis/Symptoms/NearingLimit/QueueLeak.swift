@@ -2,16 +2,16 @@ import WarrenBasics
 import WarrenManagementModel
 
 /// Queues with generated names pile up.
-struct QueueLeak: Rule {
+struct QueueLeak: ProblemRule {
     static let kind = Problem.Kind.queueLeak
     static let layer = Layer.symptom(.nearingLimit)
     static let explains: Set<Problem.Kind> = [.noConsumer, .workWaits, .limitReached, .queueFull, .messagesExpire]
 
     /// Fewer queues of one pattern may be shards or workers.
     private static let minQueues = 20
-    /// A connection that consumes so many queues with random names has forgotten most of them.
+    /// A connection that consumes this many queues with random names has forgotten most of them.
     private static let queuesPerOwner = 10
-    /// So many abandoned queues with random names are a leak even if no more are coming.
+    /// This many abandoned queues with random names are a leak, even if no more are being declared.
     private static let minAbandoned = 50
 
     let pattern: String
@@ -20,7 +20,7 @@ struct QueueLeak: Rule {
     let withConsumers: Int
     let client: Client?
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         facts.observed.queues.families.compactMap { family, found in
             let counts = found.sizes
             guard let count = counts.last, count >= minQueues else { return nil }
@@ -44,7 +44,7 @@ struct QueueLeak: Rule {
                 : members.lazy.compactMap { $0.record.owner.flatMap { facts.observed.connections[$0] } }.first.map {
                     Client($0.info)
                 }
-            // One queue for each client is normal. So is one that goes by itself, or that has another purpose than to be consumed.
+            // One queue per client is normal. So is a queue that expires, or one that is not meant to be consumed.
             let abandoned = members.count {
                 !$0.hasConsumers && $0.record.rules != nil && $0.rules.expires == nil && $0.role == .work
             }
@@ -59,14 +59,15 @@ struct QueueLeak: Rule {
             return Self(
                 pattern: family.name, queues: count, perSecond: rate ?? 0, withConsumers: consumed.count, client: owner
             )
-            .finding(
+            .detection(
                 .warning, subject,
                 with: [vhost] + (owner?.user.map { [BrokerObject(.user, $0)] } ?? []) + members.map(\.object),
                 lasted: counts.notFallenFor, chart: (.queues, counts))
         }
     }
 
-    /// The large families that have only grown so far. At the first look, those with random names may do so.
+    /// The large families that have only grown so far. In the first reading, any family with random names may be
+    /// growing.
     static func doubts(in facts: Facts) -> [Doubt] {
         facts.observed.queues.families.compactMap { family, found in
             let counts = found.sizes

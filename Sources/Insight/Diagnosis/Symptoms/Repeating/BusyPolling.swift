@@ -2,25 +2,25 @@ import WarrenBasics
 import WarrenManagementModel
 
 /// A client asks empty queues for messages without a pause, which keeps the node's processor busy.
-struct BusyPolling: Rule {
+struct BusyPolling: ProblemRule {
     static let kind = Problem.Kind.busyPolling
     static let layer = Layer.symptom(.repeating)
     static let needs = [Source.channels]
 
-    /// Empty answers per second. A client that pauses for even 10 ms stays below this.
-    private static let minRate = 100.0
+    /// Empty responses per second. A client that pauses for even 10 ms stays below this.
+    private static let minPollsPerSecond = 100.0
 
     let client: Client
     let perSecond: Double
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         let polling = facts.observed.channels.values.filter { $0.history.last?.emptyPolls ?? 0 > 0 }
         return polling.sorted { $0.info.name < $1.info.name }.compactMap { channel in
             let polls = channel.history.map(\.emptyPolls)
-            guard let (rate, _) = facts.steadyRate(of: polls, slack: { Int(minRate * $0) }),
+            guard let (rate, _) = facts.steadyRate(of: polls, slack: { Int(minPollsPerSecond * $0) }),
                 let client = facts.client(of: channel.info)
             else { return nil }
-            return Self(client: client, perSecond: rate).finding(
+            return Self(client: client, perSecond: rate).detection(
                 .warning, client.object, lasted: polls.risingFor(gap: facts.periods.recent))
         }
     }

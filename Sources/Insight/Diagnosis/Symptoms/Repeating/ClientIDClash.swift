@@ -3,43 +3,45 @@ import WarrenManagementModel
 
 /// An MQTT client ID has a new connection every few seconds. A broker closes a client's connection
 /// when another client connects with the same ID (MQTT 3.1.1, section 3.1.4), so two such clients take turns for ever.
-struct ClientIDClash: Rule {
+struct ClientIDClash: ProblemRule {
     static let kind = Problem.Kind.clientIDClash
     static let layer = Layer.symptom(.repeating)
     static let needs = [Source.connections]
     static let explains: Set<Problem.Kind> = [.connectionChurn]
 
-    /// A device on a poor network reconnects too, but not so many times in a row.
+    /// A device on a poor network also reconnects, but not this many times in a row.
     private static let minConnections = 4
     /// The time in which those connections are counted.
     private static let period: Seconds = 180
-    /// So many of them must have followed the one before within half a minute.
+    /// This many of them must have followed the previous one within half a minute.
     private static let minQuickConnections = 2
 
     let clientIDs: [String]
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         let clashing = facts.observed.devices.values.filter { info, connectedAt in
             let isOpen =
                 facts.problem(kind, of: BrokerObject(.user, info.user ?? ""))?.objects.contains(Client(info).object)
                 == true
             let sinceLastConnection = facts.now - connectedAt.end + connectedAt.unchangedFor
             guard sinceLastConnection < (isOpen ? facts.periods.trend : facts.patience) else { return false }
-            // The looks miss many connections, but some of those that they find follow each other closely.
+            // The readings miss many connections, but some of those that they catch follow each other closely.
             let times = connectedAt.values(from: facts.scaled(period)).map(Seconds.init(milliseconds:))
             let quick = zip(times, times.dropFirst()).count { $1 - $0 <= facts.periods.recent }
-            return isOpen || times.count >= minConnections && quick >= minQuickConnections
+            let keepsReconnecting = times.count >= minConnections && quick >= minQuickConnections
+            return isOpen || keepsReconnecting
         }
         return Dictionary(grouping: clashing) { [$0.info.vhost, $0.info.user] }.values.map { devices in
             let clients = devices.map { Client($0.info) }.sorted { $0.name < $1.name }
-            return Self(clientIDs: clients.map(\.name)).finding(
+            return Self(clientIDs: clients.map(\.name)).detection(
                 .warning, BrokerObject(.user, clients[0].user ?? ""),
                 with: clients.map(\.object) + [BrokerObject(.vhost, clients[0].vhost)],
                 lasted: devices.map { $0.connectedAt.risingFor(gap: facts.patience) }.max() ?? 0)
         }
     }
 
-    /// The clients that had just connected at the last look, if that was the first look or their second connection.
+    /// The clients that had only just connected at the last reading, if that was the first reading or they had
+    /// reconnected.
     static func doubts(in facts: Facts) -> [Doubt] {
         let isFirstLook = facts.observed.timeRead(.connections) < facts.lag
         return facts.observed.devices.values.compactMap { info, connectedAt in

@@ -2,20 +2,22 @@ import WarrenBasics
 import WarrenManagementModel
 
 /// A client opens connections that last only seconds: one for each message, or in a loop after an error.
-struct ConnectionChurn: Rule {
+struct ConnectionChurn: ProblemRule {
     static let kind = Problem.Kind.connectionChurn
     static let layer = Layer.symptom(.repeating)
     static let needs = [Source.connections]
 
     /// Connections per second that are a problem even if their user is not known.
     private static let minAnonymousRate = 2.0
-    /// The number and the share of the looks that must find a short-lived connection: to begin the problem, and to keep it open.
-    /// A job that connects now and then is not there at most looks.
+    /// That rate is divided by this while the problem is open, so that it does not flap.
+    private static let hysteresis = 2.0
+    /// How many of the readings, and what share of them, must find a short-lived connection to open the problem and to
+    /// keep it open. A job that connects only now and then is absent from most readings.
     private static let minBusyLooks = (toBegin: (count: 3, share: 0.6), toLast: (count: 2, share: 0.3))
     /// Publishes per second by which the rates of a vhost and of its channels differ by chance.
     private static let publishNoise = 0.2
-    /// Above this many publishes per second, the listed channels drown those of the short-lived ones.
-    private static let drowningRate = 5.0
+    /// Above this many publishes per second, the listed channels mask the publishes of short-lived connections.
+    private static let maskingRate = 5.0
 
     let clientName: String?
     /// For the whole broker; nil if it does not count them.
@@ -23,10 +25,10 @@ struct ConnectionChurn: Rule {
     /// The messages that these connections publish; nil if that cannot be told.
     let publishesPerSecond: Double?
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         let created = facts.observed.connectionsCreated
         let rate = created.span > 0 ? created.rate(over: facts.periods.recent) : nil
-        let named = facts.observed.turnover.compactMap { user, turnover -> Finding? in
+        let named = facts.observed.turnover.compactMap { user, turnover -> Detection? in
             let subject = BrokerObject(.user, user.wrappedValue)
             let isOpen = facts.isOpen(kind, subject)
             let looks = turnover.looks.filter { facts.now - $0 <= facts.patience }
@@ -41,37 +43,40 @@ struct ConnectionChurn: Rule {
                 clientName: turnover.clientName, brokerPerSecond: rate,
                 publishesPerSecond: unlistedPublishes(in: vhost, facts)
             )
-            .finding(
+            .detection(
                 .warning, subject, with: client + [BrokerObject(.vhost, vhost)],
                 lasted: facts.now - (visits.first?.seenAt ?? 0))
         }
-        guard let rate, rate >= minAnonymousRate / (facts.isOpen(kind) ? 2 : 1),
+        guard let rate, rate >= minAnonymousRate / (facts.isOpen(kind) ? hysteresis : 1),
             created.rises(over: facts.periods.recent),
             !named.contains(where: { ($0.cause as? Self)?.publishesPerSecond != 0 })
         else { return named }
-        // A connection that lasts milliseconds is at no look, but its messages are in the statistics of its vhost. The lists are
-        // of different moments, so it takes long until their difference proves anything.
+        // No reading catches a connection that lasts milliseconds, but its messages appear in its vhost's statistics.
+        // The lists are read at different moments, so their difference proves something only over a long period.
         let suspects = facts.observed.vhosts.keys.sorted().compactMap { vhost -> (name: String, rate: Double)? in
             guard let (listed, rest) = publishes(in: vhost.wrappedValue, over: facts.periods.trend, facts),
                 facts.watched >= facts.periods.trend
             else { return nil }
-            return rest >= rate / 2 && rest > 2 * listed ? (vhost.wrappedValue, rest) : nil
+            let matchesConnectionRate = rest >= rate / 2
+            let dominatesVhost = rest > 2 * listed
+            return matchesConnectionRate && dominatesVhost ? (vhost.wrappedValue, rest) : nil
         }
         guard let vhost = suspects.max(by: { $0.rate < $1.rate }) else {
             let anonymous = Self(clientName: nil, brokerPerSecond: rate, publishesPerSecond: nil)
-            return named.isEmpty ? [anonymous.finding(.warning, .broker, lasted: facts.periods.recent)] : named
+            return named.isEmpty ? [anonymous.detection(.warning, .broker, lasted: facts.periods.recent)] : named
         }
         let cause = Self(clientName: nil, brokerPerSecond: rate, publishesPerSecond: vhost.rate)
-        return named + [cause.finding(.warning, BrokerObject(.vhost, vhost.name), lasted: facts.periods.trend)]
+        return named + [cause.detection(.warning, BrokerObject(.vhost, vhost.name), lasted: facts.periods.trend)]
     }
 
-    /// The publishes per second in a vhost that none of its listed channels accounts for. Nil if the others drown them.
+    /// The publishes per second in a vhost that none of its listed channels accounts for; nil if those channels mask
+    /// them.
     private static func unlistedPublishes(in vhost: String, _ facts: Facts) -> Double? {
         guard let (listed, rest) = publishes(in: vhost, over: min(facts.patience, facts.watched), facts) else {
             return nil
         }
         if rest > listed / 2 + publishNoise { return rest }
-        return listed < drowningRate ? 0 : nil
+        return listed < maskingRate ? 0 : nil
     }
 
     /// The publishes per second of a vhost's listed channels, and the rest. Nil if they are not known.

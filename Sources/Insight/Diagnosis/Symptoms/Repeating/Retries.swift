@@ -3,7 +3,7 @@ import WarrenTopology
 
 /// Messages fail, wait and fail again, and their number does not level off as it would if retries succeeded or were given up.
 struct Retries: Sendable {
-    /// The way that a failed message takes back to the consumers.
+    /// The path that a failed message takes back to the consumers.
     private struct Loop {
         /// Nil for a quorum queue's delayed retry.
         var retryQueue: QueueFacts?
@@ -13,9 +13,9 @@ struct Retries: Sendable {
         var delay: Seconds = 0
     }
 
-    /// Retries that succeed or are given up level off within so many delays.
+    /// Retries that succeed or are given up level off within this many delays.
     private static let rounds = 5.0
-    /// Each waiting message must have failed so many times on average.
+    /// Each waiting message must have failed this many times on average.
     private static let minFailuresEach = 3
     /// With this many times as many failures as new or finished messages, the same messages are circling.
     private static let circlingFactor = 10
@@ -23,12 +23,13 @@ struct Retries: Sendable {
     private static let maxTrafficRise = 4.0 / 3
     /// The problem lasts while this share of the messages still waits.
     private static let lastingShare = 0.8
-    /// The least growth in messages: of the level, and of the peaks from one third of the period to the next. For large
-    /// counts, the square root of the count takes their place, because that is how far chance moves it.
+    /// The minimum growth, in messages, of the level and of the peaks from one third of the period to the next. For
+    /// large counts, the threshold follows the square root of the count instead, which is the size of its random
+    /// variation.
     private static let minGrowth = (ofLevel: 20.0, ofPeaks: 4.0)
     /// Lower peaks than this are too irregular to compare.
     private static let minPeak = 50
-    /// Nothing succeeds if this share of the attempts fails, and each new message has had so many attempts.
+    /// Nothing is succeeding if this share of the attempts fails, and each new message has had this many attempts.
     private static let totalFailure = (share: 0.9, attempts: 2)
 
     /// Nil for a quorum queue's delayed retry.
@@ -94,7 +95,8 @@ struct Retries: Sendable {
         isBounded = loop.retryQueue?.holdsScheduledTasks == true
 
         if isBounded {
-            // Tasks that were only scheduled wait there too. But then the work queue gets no fresh ones that all end up there.
+            // Tasks that were merely scheduled also wait there. They are retries only if nearly every new task ends up
+            // there.
             let failsAlways = Double(failed) >= Self.totalFailure.share * Double(failed + finished)
             let hasAttempts =
                 failed >= Self.totalFailure.attempts * fresh && fresh * 2 >= loop.waiting.change(over: period)
@@ -122,7 +124,8 @@ struct Retries: Sendable {
     private static func isGrowing(_ waiting: Timeline<Int>, to count: Int, over period: Seconds) -> Bool {
         let chance = Double(count).squareRoot()
         if Double(waiting.growth(over: period) ?? 0) >= max(minGrowth.ofLevel, 2 * chance) { return true }
-        // Messages that failed together come back together, so a sample may catch the retry queue nearly empty. Its peaks do not.
+        // Messages that failed together come back together, so a sample may find the retry queue nearly empty. Compare
+        // its peaks instead.
         let peaks = waiting.valuesByThird(over: period).map { $0.max() ?? 0 }
         let least = max(minGrowth.ofPeaks, chance / 2)
         return peaks.last ?? 0 >= minPeak && zip(peaks, peaks.dropFirst()).allSatisfy { Double($1 - $0) >= least }

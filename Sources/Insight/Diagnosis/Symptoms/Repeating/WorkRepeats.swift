@@ -1,8 +1,8 @@
 import WarrenBasics
 import WarrenManagementModel
 
-/// The consumers of a queue get the same messages again and again. It has at least one of these signs.
-struct WorkRepeats: Rule {
+/// The consumers of a queue get the same messages again and again. At least one of `redeliveries` and `retries` is set.
+struct WorkRepeats: ProblemRule {
     static let kind = Problem.Kind.workRepeats
     static let layer = Layer.symptom(.repeating)
     static let explains: Set<Problem.Kind> = [.workWaits]
@@ -10,11 +10,11 @@ struct WorkRepeats: Rule {
     let redeliveries: Redeliveries?
     let retries: Retries?
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
             guard let symptom = queue.repeating else { return nil }
             let isAlarm = symptom.retries != nil || symptom.redeliveries?.isLoop == true
-            return symptom.finding(
+            return symptom.detection(
                 isAlarm ? .warning : .info, queue.object,
                 lasted: max(symptom.redeliveries?.seconds ?? 0, symptom.retries?.seconds ?? 0))
         }
@@ -36,13 +36,14 @@ struct WorkRepeats: Rule {
 
 /// The broker delivers messages again at a steady rate.
 struct Redeliveries: Sendable {
-    /// A consumer may restart so many times in a period. Each time, the messages that it holds are delivered again.
+    /// A consumer may restart this many times in a period. Each time, the messages that it holds are redelivered.
     private static let toleratedRestarts = 3
-    /// The redeliveries for each ack at which a loop is certain, at which it still lasts, and which are worth a note.
-    /// Messages that fail once and then succeed make fewer redeliveries than acks.
+    /// The redeliveries per ack at which a loop is certain, at which a known loop continues, and at which a note is
+    /// made. Messages that fail once and then succeed cause fewer redeliveries than acks.
     private static let perAck = (certain: 1.5, lasting: 1.0, noted: 0.25)
-    /// A slow loop among quick messages shows in the queue's length: it never empties, and yet has its lowest length in most
-    /// samples. If all messages came and went, a queue that is so often nearly empty would sometimes be empty.
+    /// A slow loop among quick messages shows in the queue's length. The queue never empties, yet it is at its lowest
+    /// length in at least this share of the samples. Without a loop, a queue that is so often nearly empty would
+    /// sometimes be empty.
     private static let floorShare = 0.5
     /// The redeliveries for each ack that such a loop must have.
     private static let slowLoopPerAck = 0.15
@@ -51,7 +52,7 @@ struct Redeliveries: Sendable {
     let isLoop: Bool
     let perSecond: Double
     let acksPerSecond: Double
-    /// The time over which both rates are the average.
+    /// The time over which both rates are averaged.
     let period: Seconds
     let seconds: Seconds
 

@@ -3,7 +3,7 @@ import WarrenManagementModel
 
 /// A queue with consumers has lost its last binding and gets nothing, while the exchange still gets messages. That happens when
 /// a queue is deleted, and its client declares it again without binding it.
-struct LostBinding: Rule {
+struct LostBinding: ProblemRule {
     static let kind = Problem.Kind.lostBinding
     static let layer = Layer.symptom(.stopped)
     static let needs: [Source] = [.queues, .exchanges, .bindings]
@@ -13,17 +13,18 @@ struct LostBinding: Rule {
     let exchangePerSecond: Double
     let seconds: Seconds
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         facts.observed.lostBindings.sorted { $0.key < $1.key }.compactMap { id, lost in
             guard let queue = facts.queue(id), queue.hasConsumers, facts.hasCounters,
                 let incoming = facts.observed.exchanges[lost.binding.sourceID]?.history.map(\.published)
             else { return nil }
             let seconds = min(facts.now - lost.at, queue.published.unchangedFor)
             guard seconds >= facts.patience, incoming.rises(over: facts.patience) else { return nil }
-            // A queue that was declared again has new counters. One that still has its own may have been unbound on purpose.
+            // A queue that was declared again has fresh counters. If it kept its counters, it may have been unbound on
+            // purpose.
             let isDeclaredAgain = queue.latest.published == 0
             return Self(binding: lost.binding, exchangePerSecond: incoming.rate(over: facts.patience), seconds: seconds)
-                .finding(
+                .detection(
                     isDeclaredAgain ? .warning : .info, queue.object, with: [.exchange(lost.binding.sourceID)],
                     lasted: facts.now - lost.at)
         }

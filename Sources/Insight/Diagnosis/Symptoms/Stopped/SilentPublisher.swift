@@ -6,7 +6,7 @@ import WarrenTopology
 ///
 /// A job that has finished looks the same, but it disconnects. So this is a warning only if a publisher that has stopped is
 /// still connected, or if the messages had come for as long as the broker remembers.
-struct SilentPublisher: Rule {
+struct SilentPublisher: ProblemRule {
     static let kind = Problem.Kind.silentPublisher
     static let layer = Layer.symptom(.stopped)
     static let explains: Set<Problem.Kind> = [.silentPublisher]
@@ -15,7 +15,7 @@ struct SilentPublisher: Rule {
     let silentSeconds: Seconds
     let clients: [Client]
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         facts.silences.compactMap { silence in
             let queue = silence.queue
             let earlier = facts.problem(kind, of: queue.object)?.cause as? Self
@@ -27,7 +27,8 @@ struct SilentPublisher: Rule {
             let cause = Self(
                 usualPerSecond: earlier?.usualPerSecond ?? silence.usualPerSecond, silentSeconds: silence.seconds,
                 clients: clients)
-            return cause.finding(.warning, queue.object, lasted: silence.seconds, chart: (.publishes, queue.published))
+            return cause.detection(
+                .warning, queue.object, lasted: silence.seconds, chart: (.publishes, queue.published))
         }
     }
 
@@ -49,11 +50,11 @@ struct SilentPublisher: Rule {
 
 /// The pause of a queue that used to get messages without a break.
 struct Silence {
-    /// Fewer messages than this are no steady flow.
+    /// Fewer messages than this are not a steady flow.
     private static let minMessages = 30
     /// A deployment may interrupt a publisher for this long.
     private static let minTime: Seconds = 90
-    /// A flow that has lasted this long, and since the history begins, was no job that may have finished.
+    /// A flow that has lasted this long, and since the start of the history, is not just a job that has finished.
     private static let constantTime: Seconds = 300
     /// Each sample of a steady flow has new messages, but one may come this much later than the others.
     private static let sampleJitter: Seconds = 5

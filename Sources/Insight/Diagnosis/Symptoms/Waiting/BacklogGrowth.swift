@@ -4,7 +4,7 @@ import WarrenManagementModel
 struct BacklogGrowth: Sendable {
     /// A backlog must have grown for this long, because most bursts are over sooner.
     static let minTime: Seconds = 180
-    /// If the queue will be full within this time, the patience is enough instead.
+    /// If the queue will be full within this time, growth that lasts for the patience is enough.
     private static let nearOverflow: Seconds = 600
     /// A backlog that grows by fewer messages is not worth an alarm.
     private static let minGrowth = 10
@@ -27,14 +27,14 @@ struct BacklogGrowth: Sendable {
             return nil
         }
         self.period = period
-        // A backlog that is held level by expiry drifts with the publish rate. That is a loss, and no growth.
+        // A backlog that expiry holds level drifts with the publish rate. That is a loss rather than growth.
         if queue.reachedLimit == nil, let expiring = queue.unreadRate, expiring > ready.rate(over: period) {
             return nil
         }
 
         outPerSecond =
             queue.isCounted ? queue.history.map(\.firstDeliveries).rate(over: period) : queue.linkRate(over: period)
-        // Consumers that do nothing at all show another sign.
+        // Consumers that take nothing at all are covered by `Standstill` and `Holder`.
         let isTaking = outPerSecond.map { $0 > 0 && queue.isTaking(within: facts.periods.trend) }
         guard isTaking ?? queue.hasConsumers else { return nil }
         // A client that has just woken up has had no time for the backlog.
@@ -61,7 +61,7 @@ struct UnackedSurplus: Sendable {
     private static let minGrowth = 10
     /// Messages in flight grow with the traffic (Little's law). Consumers may hold what they acknowledge in this time.
     private static let minHoldTime: Seconds = 1
-    /// Consumers that have held about as many messages so often, and have then finished them, work in batches.
+    /// Consumers that have built up and then finished a similar number of messages this often are working in batches.
     private static let minBatches = 3
 
     /// For how long they have held messages.
@@ -83,7 +83,7 @@ struct UnackedSurplus: Sendable {
         guard let period = grown ?? (lasts ? periods.trend : nil),
             Double(queue.latest.unacked) > Self.minHoldTime * queue.settled.rate(over: period)
         else { return nil }
-        // The samples of a batch's sawtooth can rise for minutes, if they are about one cycle apart.
+        // Batches make a sawtooth, whose samples can rise for minutes if they are about one cycle apart.
         let comparableLevel = Int(Double(queue.latest.unacked) / Habit.burstMargin)
         guard unacked.falls(fromAtLeast: comparableLevel) < Self.minBatches else { return nil }
         self.period = period

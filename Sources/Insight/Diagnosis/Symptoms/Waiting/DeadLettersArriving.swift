@@ -2,7 +2,7 @@ import WarrenBasics
 import WarrenManagementModel
 
 /// A dead-letter queue or an error queue is filling.
-struct DeadLettersArriving: Rule {
+struct DeadLettersArriving: ProblemRule {
     struct Origin: Sendable {
         enum Reason: Sendable { case rejected, expired, overflowed }
 
@@ -16,11 +16,11 @@ struct DeadLettersArriving: Rule {
     static let kind = Problem.Kind.deadLettersArriving
     static let layer = Layer.symptom(.waiting)
 
-    /// A smaller share of failures is everyday business.
+    /// A smaller share of failures is normal.
     private static let everydayShare = 0.05
-    /// The new dead letters that are worth a note, and an alarm.
+    /// How many new dead letters are worth a note, and how many an alarm.
     private static let minGrowth = (ofNote: 3, ofAlarm: 10)
-    /// So many dead letters at once are worth a note.
+    /// This many dead letters at once are worth a note.
     private static let minBurst = 100
     /// The thresholds of an alarm are divided by this while it lasts, so that it does not flap.
     private static let hysteresis = 2
@@ -33,9 +33,9 @@ struct DeadLettersArriving: Rule {
     /// See ``QueueFacts/growth``.
     var recentGrowth = 0.0
 
-    static func find(in facts: Facts) -> [Finding] { facts.queues.compactMap(finding) }
+    static func find(in facts: Facts) -> [Detection] { facts.queues.compactMap(detection) }
 
-    static func finding(_ queue: QueueFacts) -> Finding? {
+    static func detection(_ queue: QueueFacts) -> Detection? {
         let facts = queue.facts
         guard queue.latest.total > 0, queue.role == .deadLetters else { return nil }
         guard let (_, window) = facts.steadyRate(of: queue.total, slack: { _ in minGrowth.ofNote - 1 }),
@@ -53,14 +53,15 @@ struct DeadLettersArriving: Rule {
         let divisor = wasAlarm ? hysteresis : 1
         let isMany = queue.total.change(over: span) >= minGrowth.ofAlarm / divisor
         let share = cause.origins.map { $0.share ?? 1 }.max() ?? 1
-        return cause.finding(
+        return cause.detection(
             isMany && share >= everydayShare / Double(divisor) ? .warning : .info, queue.object,
             with: cause.origins.map { BrokerObject(.queue, $0.queue, in: queue.id.vhost) },
             lasted: queue.total.risingFor(atRate: max(rate, 0), minGap: window / 2), chart: (.ready, queue.total))
     }
 
-    /// Many messages that consumers have rejected at once in the last minutes. That is over, so it is no alarm.
-    private static func burst(into queue: QueueFacts) -> Finding? {
+    /// Notes that consumers rejected many messages at once in the last few minutes. The burst is over, so it is not an
+    /// alarm.
+    private static func burst(into queue: QueueFacts) -> Detection? {
         let window = queue.facts.periods.long
         let count = queue.total.change(over: window)
         let sources = queue.failingSources.filter {
@@ -68,25 +69,33 @@ struct DeadLettersArriving: Rule {
         }
         guard count >= minBurst, !sources.isEmpty else { return nil }
         let origins = sources.map { Origin(queue: $0.id.name, reason: .rejected, share: nil) }
-        return Self(count: count, perSecond: 0, origins: origins, forecast: nil).finding(
+        return Self(count: count, perSecond: 0, origins: origins, forecast: nil).detection(
             .info, queue.object, with: sources.map(\.object),
             lasted: queue.total.duration { $0 > queue.latest.total - count },
             chart: (.ready, queue.total))
     }
 
-    /// The queues whose counters lack messages. An error queue that applications publish to is named after its origin.
+    /// The queues whose counters show missing messages. If there are none, the origin is guessed from the error queue's
+    /// name.
     private static func origins(of queue: QueueFacts, rate: Double, over window: Seconds) -> [Origin] {
         func share(_ rate: Double, of source: QueueFacts) -> Double? {
             let traffic = max(
                 source.published.rate(over: window), source.history.map(\.firstDeliveries).rate(over: window))
-            // Nothing is known of a source that was read only once, so it is no alarm yet.
-            return traffic > 0 ? min(1, rate / traffic) : source.history.span == 0 ? 0 : nil
+            if traffic > 0 { return min(1, rate / traffic) }
+            // Nothing is known about a source that was read only once, so it raises no alarm yet.
+            return source.history.span == 0 ? 0 : nil
         }
         let sources = queue.failingSources
         let proven = sources.compactMap { source -> (rate: Double, origin: Origin)? in
             guard let own = source.discardRate ?? source.unreadRate else { return nil }
             let reason: Origin.Reason =
-                source.discardRate != nil ? .rejected : source.reachedLimit != nil ? .overflowed : .expired
+                if source.discardRate != nil {
+                    .rejected
+                } else if source.reachedLimit != nil {
+                    .overflowed
+                } else {
+                    .expired
+                }
             return (own, Origin(queue: source.id.name, reason: reason, share: share(min(own, rate), of: source)))
         }
         if !proven.isEmpty { return proven.sorted { $0.rate > $1.rate }.map(\.origin) }

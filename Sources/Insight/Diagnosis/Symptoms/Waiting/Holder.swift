@@ -4,9 +4,10 @@ import WarrenManagementModel
 struct Holder: Sendable {
     /// A consumer that still gets deliveries and has room for more may collect a batch for this long.
     private static let batchTime: Seconds = 300
-    /// The time for first jobs that hold up nothing. It is RabbitMQ's default consumer timeout.
+    /// The time allowed for a consumer's first jobs while no other messages wait. It is RabbitMQ's default consumer
+    /// timeout.
     private static let firstJobTime: Seconds = 1_800
-    /// The patience for a link. It is read at the moment itself, so it needs no allowance for late statistics.
+    /// The patience for an AMQP 1.0 link. Its figures are always current, so it needs no allowance for late statistics.
     private static let linkPatience: Seconds = 51
 
     let client: Client?
@@ -38,7 +39,8 @@ struct Holder: Sendable {
     /// For how long a consumer may hold messages without an acknowledgement.
     private static func limit(of stall: QueueFacts.Stall, _ queue: QueueFacts) -> Seconds {
         let facts = queue.facts
-        // A worker that schedules tasks acknowledges them when they begin, so a pause is as long as all its running jobs.
+        // A worker that schedules tasks acknowledges them when they start, so it pauses for as long as its running jobs
+        // take.
         var limit = max(
             queue.holdsScheduledTasks ? facts.periods.trend : facts.patience, Habit.jobMargin * queue.usualHold)
         let hasRoom = stall.consumer.prefetch.map { stall.held < $0 } == true
@@ -46,7 +48,8 @@ struct Holder: Sendable {
             limit = max(limit, facts.scaled(batchTime))
         }
         if hasRoom, queue.isOnFirstJobs { limit = max(limit, facts.scaled(firstJobTime)) }
-        // Jobs may take longer than the broker keeps samples. Then the age of the connection tells how long.
+        // Jobs may take longer than the broker keeps samples. In that case, estimate their length from the connection's
+        // age.
         if stall.held == 1, let channel = stall.consumer.channel, let done = channel.last?.settled, done > 0,
             channel.value(ago: channel.span)?.settled == done, let client = stall.consumer.client,
             let age = facts.observed.connections[client.connection].flatMap({ facts.age(of: $0.info) })
@@ -80,7 +83,8 @@ struct Hoard: Sendable {
 
         guard acksPerSecond > 0 else { return nil }
         guard !wasHoarding else { return }
-        // A large prefetch has the same effect as none. What it finishes soon is not worth an alarm.
+        // A large prefetch has the same effect as none. A backlog that the consumer will finish soon is not worth an
+        // alarm.
         let takesLong = Double(held) / acksPerSecond >= facts.periods.trend
         let hasHeldThem = channel.duration { $0.unacked * 2 >= suspect.held } >= min(channel.span, facts.patience)
         guard takesLong, hasHeldThem else { return nil }

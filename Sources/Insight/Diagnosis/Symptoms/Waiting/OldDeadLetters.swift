@@ -2,18 +2,20 @@ import WarrenBasics
 import WarrenManagementModel
 
 /// Dead letters wait for a person, and no more are arriving.
-struct OldDeadLetters: Rule {
+struct OldDeadLetters: ProblemRule {
     static let kind = Problem.Kind.oldDeadLetters
     static let layer = Layer.symptom(.waiting)
 
     let count: Int
 
-    static func find(in facts: Facts) -> [Finding] {
-        facts.queues.filter { $0.latest.ready > 0 && $0.role == .deadLetters && DeadLettersArriving.finding($0) == nil }
-            .map {
-                Self(count: $0.latest.ready).finding(
-                    .info, $0.object, lasted: $0.ready.duration { $0 > 0 }, chart: (.ready, $0.ready))
-            }
+    static func find(in facts: Facts) -> [Detection] {
+        facts.queues.filter {
+            $0.latest.ready > 0 && $0.role == .deadLetters && DeadLettersArriving.detection($0) == nil
+        }
+        .map {
+            Self(count: $0.latest.ready).detection(
+                .info, $0.object, lasted: $0.ready.duration { $0 > 0 }, chart: (.ready, $0.ready))
+        }
     }
 
     var summary: String { "holds \(count.counting("dead letter"))" }

@@ -2,7 +2,7 @@ import WarrenBasics
 import WarrenManagementModel
 
 /// A channel publishes or acknowledges in a transaction, and does not commit it.
-struct OpenTransaction: Rule {
+struct OpenTransaction: ProblemRule {
     static let kind = Problem.Kind.openTransaction
     static let layer = Layer.symptom(.waiting)
     static let needs = [Source.channels]
@@ -12,24 +12,23 @@ struct OpenTransaction: Rule {
     let publishes: Int
     let acks: Int
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         facts.observed.uncommitted.sorted { $0.key < $1.key }.compactMap { name, counts in
             guard let channel = facts.observed.channels[name], let client = facts.client(of: channel.info),
                 facts.hasCounters
             else { return nil }
             let watched = openTime(counts, of: channel)
-            // One that grows steadily is as old as it took to grow to this size.
+            // The age of a transaction that grows steadily can be estimated from its size and its rate.
             let age =
                 watched >= facts.lag && counts.growth(over: watched) != nil
                 ? Double(counts.last ?? 0) / counts.rate(over: watched) : 0
-            guard max(watched, age) >= facts.periods.trend || watched > 0 && facts.isOpen(kind, client.object) else {
-                return nil
-            }
+            let isStillOpen = watched > 0 && facts.isOpen(kind, client.object)
+            guard max(watched, age) >= facts.periods.trend || isStillOpen else { return nil }
             return Self(
                 client: client, publishes: channel.info.messagesUncommitted.asCount,
                 acks: channel.info.acksUncommitted.asCount
             )
-            .finding(.warning, client.object, lasted: watched, chart: (.uncommitted, counts))
+            .detection(.warning, client.object, lasted: watched, chart: (.uncommitted, counts))
         }
     }
 

@@ -1,11 +1,11 @@
 import WarrenManagementModel
 
-/// Messages are ready, and the queue has made no progress for longer than it usually pauses. A client that polls, or that
-/// connects from time to time, makes progress too. A redelivery is none.
+/// Messages are ready, and the queue has made no progress for longer than it usually pauses. Polling, or connecting
+/// from time to time, counts as progress. A redelivery does not.
 struct Standstill: Sendable {
     /// A deployment may interrupt the work for this long.
     static let minTime: Seconds = 90
-    /// The same for a client that polls, until it has shown how long it pauses or works. Five minutes are a common schedule.
+    /// The pause allowed for a polling client whose schedule is not known yet. Five minutes is a common interval.
     private static let firstPollingPause: Seconds = 330
 
     let seconds: Seconds
@@ -57,8 +57,8 @@ struct Standstill: Sendable {
             let quiet = links.map { queue.quietTime(of: $0.history.map(\.deliveryCount), or: queue.total.notFallenFor) }
             return (quiet.reduce(min(waited, queue.consumedFor), min), queue.usualUncountedPause)
         }
-        // Where nothing expires, a queue that gets shorter has had a consumer, also one that is not counted. Samples of different
-        // moments can make it seem shorter by what arrives in between.
+        // If nothing can expire, a queue that gets shorter has had a consumer, even an uncounted one. Sampling jitter
+        // can make it look shorter by the number of messages that arrive between two samples.
         let canExpire = queue.rules.messageTTL != nil || queue.rules.deadLetterExchange != nil
         let jitter = queue.published.change(over: queue.facts.lag)
         let sinceDrained = canExpire ? .infinity : queue.total.notFallenFor(byMoreThan: jitter)
@@ -68,7 +68,7 @@ struct Standstill: Sendable {
         return (min(waited, progress.unchangedFor, sinceDrained, witnessed), progress.usualPause { $0 > 0 })
     }
 
-    /// A look at the messages delivers them, and finishes none.
+    /// Whether a known standstill continues. Browsing the queue does not end it, because that finishes no message.
     private static func goesOn(in queue: QueueFacts, progress: Timeline<Int>) -> Bool {
         let patience = queue.facts.patience
         guard queue.hasConsumers else { return queue.latest.ready > 0 && queue.settled.change(over: patience) == 0 }
@@ -81,7 +81,7 @@ struct Standstill: Sendable {
 struct DelayStandstill: Sendable {
     /// Shorter pauses come from delays that differ a little.
     private static let minTime: Seconds = 90
-    /// Messages have left the queue if they are this many times as many as its figures can be off.
+    /// Messages have really left the queue if their count is this many times the error margin of its figures.
     private static let flowMargin = 2
 
     let seconds: Seconds
@@ -93,11 +93,11 @@ struct DelayStandstill: Sendable {
         guard queue.latest.ready > 1, queue.role == .delay, queue.rules.messageTTL == nil, facts.hasCounters else {
             return nil
         }
-        // The publishes and the length are of different moments, so their difference trembles.
+        // The publishes and the length are sampled at different moments, so their difference fluctuates.
         let left = queue.history.map(\.unread)
         let slack = queue.unreadSlack(over: facts.lag)
         let sinceLastLeft = left.duration { $0 >= queue.latest.unread - slack }
-        // An older answer that arrives late makes it seem shorter by what was published in between.
+        // A late response with older figures makes the queue look shorter by what was published in between.
         let sinceShorter = queue.ready.notFallenFor(byMoreThan: queue.published.change(over: facts.lag))
         seconds = min(sinceShorter, queue.ready.duration { $0 > 0 }, sinceLastLeft)
         // By Little's law, the wait was the length divided by the rate.

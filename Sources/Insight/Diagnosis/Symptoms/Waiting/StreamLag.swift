@@ -3,14 +3,14 @@ import WarrenManagementModel
 
 /// A reader of a stream falls behind, or retention has removed messages that it has not read. It then skips them without an
 /// error. Only readers that use the stream protocol report their offsets.
-struct StreamLag: Rule {
+struct StreamLag: ProblemRule {
     static let kind = Problem.Kind.streamLag
     static let layer = Layer.symptom(.waiting)
     static let needs = [Source.streamReaders]
 
     /// A reader is always about one chunk behind.
     private static let minLag = 100
-    /// The count of a stream is up to this much older than the lag.
+    /// A stream's message count is up to this much older than the lag.
     private static let countAge: Seconds = 15
 
     let client: Client?
@@ -19,7 +19,7 @@ struct StreamLag: Rule {
     /// The messages that the stream still has.
     let retained: Int?
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         facts.observed.streamReaders.values.sorted { $0.lag.last ?? 0 > $1.lag.last ?? 0 }.compactMap {
             reader, lags, offsets in
             let subject = BrokerObject.queue(reader.queue)
@@ -27,23 +27,25 @@ struct StreamLag: Rule {
                 client: facts.client(of: reader.connection, in: reader.queue.vhost), lag: lags.last ?? 0,
                 growthPerSecond: lags.rate(over: facts.patience),
                 retained: facts.observed.queues[reader.queue]?.latest?.total)
-            // One that is ten minutes behind has been falling behind for longer than it was watched.
+            // A reader that is far behind has been falling behind since before it was first seen, so a short window can
+            // be enough.
             let windows = [min(lags.span, facts.periods.recent), facts.patience, facts.periods.trend].filter {
                 $0 >= facts.lag
             }
-            // The statistics may repeat a sample, so a few of them prove a growth only if the reader stands still.
+            // The statistics may repeat a sample, so a few samples prove growth only if the reader's offset has not
+            // moved.
             let stillFor = reader.offset == nil ? 0 : offsets.unchangedFor
             let isGrowing = windows.contains { window in
                 guard let growth = stillFor >= window ? lags.change(over: window) : lags.growth(over: window),
                     growth > 0
                 else { return false }
-                return window >= facts.periods.trend
-                    || Double(cause.lag) * window > Double(growth) * facts.periods.trend
+                let hasGrownForLong = Double(cause.lag) * window > Double(growth) * facts.periods.trend
+                return window >= facts.periods.trend || hasGrownForLong
             }
             let lasts = facts.isOpen(kind, subject) && lags.change(over: facts.patience) >= 0
             let isOvertaken = cause.isOvertaken && lags.span >= facts.lag
             guard cause.lag >= minLag, isGrowing || lasts || isOvertaken else { return nil }
-            return cause.finding(
+            return cause.detection(
                 cause.isOvertaken ? .critical : .warning, subject, lasted: lags.notFallenFor, chart: (.lag, lags))
         }
     }

@@ -1,8 +1,8 @@
 import WarrenBasics
 import WarrenManagementModel
 
-/// The messages of a queue wait, and are not being finished. It has at least one of these signs.
-struct WorkWaits: Rule {
+/// The messages of a queue wait and are not being finished. At least one of the signs below is set.
+struct WorkWaits: ProblemRule {
     static let kind = Problem.Kind.workWaits
     static let layer = Layer.symptom(.waiting)
 
@@ -21,10 +21,11 @@ struct WorkWaits: Rule {
     let consumers: Int
     let forecast: Forecast?
 
-    static func find(in facts: Facts) -> [Finding] {
+    static func find(in facts: Facts) -> [Detection] {
         facts.queues.compactMap { queue in
             queue.waiting.map {
-                $0.finding($0.isAlarm ? .warning : .info, queue.object, lasted: $0.lasted, chart: (.ready, queue.ready))
+                $0.detection(
+                    $0.isAlarm ? .warning : .info, queue.object, lasted: $0.lasted, chart: (.ready, queue.ready))
             }
         }
     }

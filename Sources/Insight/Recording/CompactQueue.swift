@@ -1,8 +1,9 @@
 import WarrenManagementModel
 import WarrenMonitor
 
-/// A queue at one moment, in a tenth of the room of a `QueueInfo`: its figures, and the rest, which seldom changes.
-struct QueueRecord: Sendable {
+/// A queue at one moment, in a tenth of the memory of a `QueueInfo`. Its figures are stored apart from the rest, which
+/// rarely changes.
+struct CompactQueue: Sendable {
     /// A queue without its figures. All moments in which it is the same share one.
     final class Shape: Sendable {
         let queue: QueueInfo
@@ -22,11 +23,11 @@ struct QueueRecord: Sendable {
     }
 
     let shape: Shape
-    /// Without the nils at the end.
+    /// The figures in their file order, without trailing nils.
     let figures: [Double?]
 
-    /// The records of a list, with the shapes of an earlier list where they still fit.
-    static func all(of queues: [QueueInfo], after earlier: [QueueRecord]) -> [QueueRecord] {
+    /// Compacts a list of queues, reusing the shapes of an earlier list where they are unchanged.
+    static func all(of queues: [QueueInfo], after earlier: [CompactQueue]) -> [CompactQueue] {
         let known = Dictionary(earlier.map { ($0.shape.queue.id, $0) }) { $1 }
         let counts = counts
         let rates = rates
@@ -45,14 +46,14 @@ struct QueueRecord: Sendable {
             }
             figures = Array(figures.prefix((figures.lastIndex { $0 != nil } ?? -1) + 1))
             guard let old = known[queue.id], old.shape.queue.fields == rest else {
-                return QueueRecord(shape: Shape(QueueInfo(rest)), figures: figures)
+                return CompactQueue(shape: Shape(QueueInfo(rest)), figures: figures)
             }
-            return old.figures == figures ? old : QueueRecord(shape: old.shape, figures: figures)
+            return old.figures == figures ? old : CompactQueue(shape: old.shape, figures: figures)
         }
     }
 
-    /// The queues of some records.
-    static func queues(of records: [QueueRecord]) -> [QueueInfo] {
+    /// Expands compact queues again.
+    static func queues(of records: [CompactQueue]) -> [QueueInfo] {
         let counts = counts
         let rates = rates
         let counters = MessageStats.counters

@@ -1,16 +1,16 @@
 import WarrenManagementModel
 
-/// The figures of a queue, a channel, an exchange or a virtual host at one moment. What an object lacks is 0.
+/// The message statistics of a queue, channel, exchange or virtual host at one moment. Missing figures are 0.
 ///
 /// The counters include only clients of AMQP 0-9-1, and no dead letters.
-struct Sample: Hashable, Sendable {
+struct StatsSample: Hashable, Sendable {
     var ready = 0
     var unacked = 0
     /// Messages that a quorum queue keeps back: delayed retries, and dead letters on their way.
     var keptBack = 0
 
     var published = 0
-    /// The publishes that were confirmed; of an exchange, those that it routed, once for each queue.
+    /// The publishes that were confirmed. For an exchange, the publishes that it routed, counted once per queue.
     var accepted = 0
     var delivered = 0
     var redelivered = 0
@@ -29,11 +29,11 @@ struct Sample: Hashable, Sendable {
     /// Rises by one for each delivered message that is neither acknowledged nor delivered again.
     var discarded: Int { firstDeliveries - settled - unacked - keptBack }
 
-    private static var counters: [WritableKeyPath<Sample, Int>] {
+    private static var counters: [WritableKeyPath<StatsSample, Int>] {
         [\.published, \.accepted, \.delivered, \.redelivered, \.settled, \.emptyPolls, \.dropped, \.returned]
     }
 
-    /// From figures by their names in the HTTP API.
+    /// Looks up each figure by its name in the HTTP API.
     fileprivate init(_ figure: (String) -> Int?) {
         func count(_ name: String) -> Int { figure(name).asCount }
         ready = count("messages_ready")
@@ -74,25 +74,25 @@ struct Sample: Hashable, Sendable {
         keptBack = max(0, total.asCount - self.ready - self.unacked)
     }
 
-    fileprivate func hasFallen(from earlier: Sample) -> Bool {
+    fileprivate func hasFallen(from earlier: StatsSample) -> Bool {
         published < earlier.published || delivered < earlier.delivered || settled < earlier.settled
             || unroutable < earlier.unroutable
     }
 
-    fileprivate mutating func raiseCounters(to earlier: Sample) {
+    fileprivate mutating func raiseCounters(to earlier: StatsSample) {
         for counter in Self.counters { self[keyPath: counter] = max(self[keyPath: counter], earlier[keyPath: counter]) }
     }
 }
 
-extension Timeline<Sample> {
+extension Timeline<StatsSample> {
     /// An answer may come from a cache that is this much older than the one before.
     static let cacheAge: Seconds = 30
 
     /// A listed figure is up to this many steps older than the broker's newest sample.
     private static let maxListedAge = 1.5
 
-    /// Adds a sample. Counters that begin anew, as after a restart, begin a new timeline.
-    mutating func record(_ sample: Sample, at now: Seconds) {
+    /// Adds a sample. If the counters have been reset, as after a restart, the timeline starts over.
+    mutating func record(_ sample: StatsSample, at now: Seconds) {
         var sample = sample
         if let last, sample.hasFallen(from: last) {
             if sample.hasFallen(from: value(ago: Self.cacheAge) ?? last) {
@@ -105,7 +105,7 @@ extension Timeline<Sample> {
     }
 
     /// Puts the broker's own samples before those that were seen here.
-    mutating func prepend(_ past: KeptCounters, at now: Seconds, adjust: (inout Sample) -> Void = { _ in }) {
+    mutating func prepend(_ past: KeptCounters, at now: Seconds, adjust: (inout StatsSample) -> Void = { _ in }) {
         let seen = rows
         let step = Seconds(KeptCounters.step)
         let count = Swift.min(past.figures.values.map(\.count).max() ?? 0, KeptCounters.span / KeptCounters.step + 1)
@@ -116,7 +116,7 @@ extension Timeline<Sample> {
             // The newest sample is between 0 and one step old.
             let time = now - step * (Seconds(index) + 0.5)
             guard time < cutoff else { break }
-            var sample = Sample { name in past.figures[name].flatMap { index < $0.count ? $0[index] : $0.last } }
+            var sample = StatsSample { name in past.figures[name].flatMap { index < $0.count ? $0[index] : $0.last } }
             adjust(&sample)
             record(sample, at: time)
         }
@@ -128,6 +128,6 @@ extension Timeline<Sample> {
 }
 
 extension Int? {
-    /// A count of a broker in a range in which no sum overflows; 0 if it is missing.
+    /// A count from a broker, clamped so that sums cannot overflow; 0 if it is missing.
     var asCount: Int { Swift.min(Swift.max(self ?? 0, 0), QueueCounts.maxCount) }
 }

@@ -3,7 +3,7 @@ package import WarrenManagementModel
 import WarrenTopology
 
 /// A question that the regular readings of the lists do not answer.
-package enum Request: Hashable, Sendable, Codable {
+package enum DetailRequest: Hashable, Sendable, Codable {
     /// The queue with its consumers and its past.
     case queue(QueueID)
     case channelPast(String)
@@ -42,7 +42,7 @@ package enum Request: Hashable, Sendable, Codable {
 
     /// A request about a client or a node, which may be repeated.
     struct ClientQuestion {
-        let request: Request
+        let request: DetailRequest
         /// Whether a verdict must wait for it.
         var isUrgent = true
         var dueAt = -Seconds.infinity
@@ -58,19 +58,19 @@ package enum Request: Hashable, Sendable, Codable {
 
     /// Two looks at a client that are closer than this would show the same.
     private static let lookSpacing: Seconds = 2.5
-    /// So many looks at a user's connections show whether any of them come and go.
+    /// This many looks at a user's connections show whether any of them are short-lived.
     private static let minLooks = 3
-    /// If some do, so many looks show whether that is a habit.
+    /// If some are, this many looks show whether that happens regularly.
     private static let decisiveLooks = 6
     /// Of the clients that have been judged already, at most this many are asked about again at a time.
     private static let maxFollowedClients = 50
-    /// Of very many queues, one with a problem and changing counts is read again after this time, and any other after
-    /// the patience.
+    /// On a screened broker, a queue with a problem and changing counts is read again after this time. Other queues are
+    /// read again after the patience.
     private static let rereadPause: Seconds = 15
     /// Consumers that have acknowledged a message within this time are working.
     private static let workingTime: Seconds = 20
 
-    static func all(_ facts: Facts) -> [Request] {
+    static func all(_ facts: Facts) -> [DetailRequest] {
         let suspects = facts.suspects.sorted { ($0.rank, $0.id) < ($1.rank, $1.id) }
         let first = suspects.prefix { $0.rank < .doubtful }
         let later = suspects.dropFirst(first.count)
@@ -98,7 +98,8 @@ package enum Request: Hashable, Sendable, Codable {
         return (ranked + workQueuesOfHeldTasks(facts) + owners(facts)).uniqued(on: \.id)
     }
 
-    /// Tasks that wait in a scheduling queue may be retries. Only the past of their work queue tells, even if that is empty.
+    /// Tasks that wait in a scheduling queue may be retries. Only their work queue's history shows that, even if it is
+    /// empty.
     private static func workQueuesOfHeldTasks(_ facts: Facts) -> [Suspect] {
         facts.observed.queues.records.compactMap { id, scheduling in
             guard scheduling.latest?.total ?? 0 > 0, let name = FrameworkProfile.workQueue(ofSchedulingQueue: id.name)
@@ -110,7 +111,8 @@ package enum Request: Hashable, Sendable, Codable {
         }
     }
 
-    /// Where every queue is in the list, its past is needed once, and only if it is from before the first reading.
+    /// Ranks a queue on a broker that lists all queues. Its past is needed once, and only if the local history misses
+    /// part of it.
     private static func rank(_ record: QueueRecord, _ facts: Facts) -> Suspect.Rank? {
         guard !record.hasPast, record.history.span < facts.periods.history, let latest = record.latest,
             record.firstSeen < (facts.observed.startedAt ?? 0) + facts.patience
@@ -122,7 +124,7 @@ package enum Request: Hashable, Sendable, Codable {
             ? .idle : nil
     }
 
-    /// Of very many queues, one is read when its counts look wrong, and again when they change.
+    /// Ranks a queue on a screened broker. It is read when its counts look wrong, and again when they change.
     private static func rank(screened id: QueueID, _ record: QueueRecord, _ facts: Facts) -> Suspect.Rank? {
         guard let screening = record.screening, let latest = record.latest, !facts.leaked.contains(.queue(id)) else {
             return nil
@@ -134,15 +136,16 @@ package enum Request: Hashable, Sendable, Codable {
             screening.settledAt.map { (facts.patience...facts.periods.trend).contains(facts.now - $0) } == true
         guard latest.total > 0 || lost > 0 || isTroubled || hasStopped else { return nil }
         if let askedAt = record.askedAt {
-            // Without samples of the broker, only frequent readings make a history.
+            // If the broker keeps no samples, only frequent readings can build a history.
             let needsOwnSamples = facts.observed.broker?.isRabbitMQ != true
             let mayHaveChanged = screening.changedAt > askedAt || record.mayChangeUnseen
-            // The counts show at once when a queue that stands still moves again.
-            let isMoving = isTroubled && (mayHaveChanged || record.isListedAsDown)
+            let needsRereading = mayHaveChanged || record.isListedAsDown
+            // A stalled queue needs no frequent readings, because its counts show at once when it moves again.
+            let isMoving = isTroubled && needsRereading
             let pause = isMoving || needsOwnSamples ? facts.scaled(rereadPause) : facts.patience
             guard mayHaveChanged || isTroubled || hasStopped, facts.now - askedAt >= pause else { return nil }
         }
-        // Its messages leave by themselves.
+        // A healthy delay queue empties itself, so it need not be read.
         if let queue = facts.queue(id), queue.role == .delay, queue.rules.messageTTL != nil,
             !queue.deadLetterFate.isLost,
             queue.reachedLimit == nil, queue.failingSources.isEmpty, !isTroubled
@@ -156,7 +159,7 @@ package enum Request: Hashable, Sendable, Codable {
         return latest.total > 0 && lost <= 0 ? nil : .idle
     }
 
-    /// One exclusive queue of each family that leaks: only the queue by itself names its connection.
+    /// One exclusive queue with a problem, such as a leak. Only the response for a single queue names its connection.
     private static func owners(_ facts: Facts) -> [Suspect] {
         facts.troubled.filter { $0.type == .queue }.compactMap { object in
             let record = facts.observed.queues[object.id]
@@ -166,12 +169,12 @@ package enum Request: Hashable, Sendable, Codable {
     }
 
     /// The past of a channel is read once, if a rule would otherwise have to watch it for a long time.
-    private static func channels(_ facts: Facts) -> [Request] {
+    private static func channels(_ facts: Facts) -> [DetailRequest] {
         let inDoubt = stalledChannels(facts) + Hoard.channelsInDoubt(facts) + facts.silences.flatMap(\.channelsInDoubt)
         return Set(inDoubt).filter { name in
             guard let channel = facts.observed.channels[name] else { return false }
             return !channel.hasPast && channel.history.span < facts.periods.long
-        }.sorted().map(Request.channelPast)
+        }.sorted().map(DetailRequest.channelPast)
     }
 
     /// The channels that hold messages and have stood still since they were first listed.
@@ -180,9 +183,11 @@ package enum Request: Hashable, Sendable, Codable {
             let history = channel.history
             guard !channel.hasPast, history.span < facts.periods.long else { return nil }
             let looksStalled =
-                history.span == 0
-                ? history.last?.unacked ?? 0 > 0 && channel.info.messageStats?.ack?.rate ?? 0 == 0
-                : history.stalledFor >= max(history.span, facts.lag / 3)
+                if history.span == 0 {
+                    history.last?.unacked ?? 0 > 0 && channel.info.messageStats?.ack?.rate ?? 0 == 0
+                } else {
+                    history.stalledFor >= max(history.span, facts.lag / 3)
+                }
             return looksStalled ? name : nil
         }
     }
@@ -194,10 +199,10 @@ package enum Request: Hashable, Sendable, Codable {
         }
     }
 
-    private static func vhosts(_ facts: Facts) -> [Request] {
+    private static func vhosts(_ facts: Facts) -> [DetailRequest] {
         facts.observed.vhosts.values.filter { !$0.hasPast && $0.history.last?.unroutable ?? 0 > 0 }.map(\.info.name)
             .sorted()
-            .map(Request.vhostPast)
+            .map(DetailRequest.vhostPast)
     }
 
     /// The past of each node is read once. Its write-ahead log is read while the node is short of memory or disk space.
@@ -213,7 +218,8 @@ package enum Request: Hashable, Sendable, Codable {
         }
     }
 
-    /// While connections are being opened, the users are asked in turn, and those with short-lived ones every time.
+    /// While connections are being opened, each user's connections are read in turn. Users with short-lived ones are
+    /// read more often.
     private static func users(_ facts: Facts) -> [ClientQuestion] {
         let observed = facts.observed
         guard
@@ -222,7 +228,7 @@ package enum Request: Hashable, Sendable, Codable {
         else { return [] }
         let users = Set(observed.connections.values.compactMap(\.info.user?.exact)).union(observed.turnover.keys)
         return users.sorted().map { user in
-            let request = Request.userConnections(user.wrappedValue)
+            let request = DetailRequest.userConnections(user.wrappedValue)
             guard let turnover = observed.turnover[user] else { return ClientQuestion(request: request) }
             let isActive =
                 turnover.hasNewcomer || facts.now - (turnover.visits.last?.seenAt ?? -.infinity) < facts.patience
