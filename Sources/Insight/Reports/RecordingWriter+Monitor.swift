@@ -77,7 +77,7 @@ extension RecordingWriter {
     private static func queuesToRead(_ monitor: MonitorState) -> [QueueID] {
         let vhost = monitor.wantedQueues.vhost
         let troubled = monitor.problems.open.map(\.subject).filter {
-            $0.type == .queue && $0.vhost == vhost ?? $0.vhost
+            $0.type == .queue && $0.vhost.exact == (vhost ?? $0.vhost).exact
         }
         return (troubled.prefix(maxTroubledQueues).map(\.id) + (monitor.counted?.fullest ?? [])).uniqued()
     }

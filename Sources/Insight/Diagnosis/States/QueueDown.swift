@@ -26,9 +26,10 @@ struct QueueDown: ProblemRule {
             else { return nil }
             let nodes = queue.members ?? queue.node.map { [$0] } ?? []
             let isExplained = nodes.count(where: down.contains) * 2 >= nodes.count
-            let isFirstAnswer = record.readAt == record.firstSeen
+            // If the console started meanwhile, it has not seen the freeze. The node's statistics are out of date for a while.
+            let isFirstImpression = (record.readAt ?? record.firstSeen) - record.firstSeen < facts.lag
             let isDoubtful = queue.state == "minority" && !isExplained && !facts.isOpen(kind, .queue(queue.id))
-            if isDoubtful, mayHaveThawed || isFirstAnswer { return nil }
+            if isDoubtful, mayHaveThawed || isFirstImpression { return nil }
             return Self(state: queue.state ?? "", nodes: nodes)
                 .detection(
                     .critical, .queue(queue.id), with: nodes.filter(down.contains).map { BrokerObject(.node, $0) },

@@ -17,6 +17,11 @@ func failoverSimulation(seed: UInt64) throws {
     #expect(referee.mistakes.isEmpty, "FAILOVER_SEED=\(seed): \(referee.console)\n\(referee.story)")
 }
 
+@Test("a console that starts while its node is frozen does not believe that node's first lists")
+func startDuringFreeze() throws {
+    try failoverSimulation(seed: 1_724)
+}
+
 @Test("a console that always answers \"unknown\" fails the simulation")
 func ignorantConsole() throws {
     let console = try #require(
