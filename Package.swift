@@ -235,6 +235,12 @@ let tests: [Target] = [
         ]),
     test("Client/ProxyTests", ["Proxy"]),
     test(
+        "Client/RemoteTests",
+        [
+            "Config", "ManagementClient", "ManagementModel", "Proxy", "Remote", "TestSupport", "NIOCore", "NIOPosix",
+            "NIOSSL",
+        ]),
+    test(
         "Broker/AMQPServerTests",
         [
             "AMQP", "AMQPClient", "AMQPServer", "Engine", "Journal", "LocalCluster", "ManagementModel", "POSIX",
@@ -321,8 +327,8 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-collections", from: "1.6.0"),
         // Event loops and sockets, for servers and clients.
         .package(url: "https://github.com/apple/swift-nio", from: "2.101.0"),
-        // AMQP and HTTP over TLS, which brokers in production ask for. Behind a proxy, `Transport` checks the broker's
-        // name through details of this package and the next, so a new minor version needs a run of the tests.
+        // AMQP and HTTP over TLS, which brokers in production ask for. Behind a proxy, `HTTPTransport` checks the
+        // broker's name through details of this package and the next, so a new minor version needs a run of the tests.
         .package(url: "https://github.com/apple/swift-nio-ssl", .upToNextMinor(from: "2.37.0")),
         // The management client's connections: pool, proxies, gzip, time limits.
         .package(url: "https://github.com/swift-server/async-http-client", .upToNextMinor(from: "1.37.0")),

@@ -199,7 +199,7 @@ extension EndpointError {
         switch self {
         case .unauthorized, .forbidden: Failure(message, .notPermitted)
         case .notBegun: Failure(message, .usage)
-        case .refused: Failure(message, .no)
+        case .refused, .noUsableListener: Failure(message, .no)
         default: Failure(message, .unavailable)
         }
     }

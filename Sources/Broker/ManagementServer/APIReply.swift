@@ -55,7 +55,7 @@ struct APIFailure: Error, Hashable {
         switch error {
         case .notFound:
             self = .notFound
-        case .refused(_, let reason), .notBegun(_, let reason):
+        case .refused(_, let reason), .noUsableListener(_, let reason), .notBegun(_, let reason):
             self = .bad(Self.withoutCode(reason))
         case .forbidden(_, tagNeeded: .some):
             self = .notYours

@@ -34,13 +34,13 @@ package struct AMQPURI: Hashable, Sendable, CustomStringConvertible {
 
     /// Host name or address.
     package var host: String
-    /// Port; 5672 unless named, with TLS 5671.
+    /// The default is 5672, or 5671 with TLS.
     package var port: Int
-    /// User; guest unless named.
+    /// The default is `guest`.
     package var user: String
-    /// Password; guest unless named.
+    /// The default is `guest`.
     package var password: String
-    /// Virtual host; "/" unless named.
+    /// The default is `/`.
     package var virtualHost: String
     /// How the connection is encrypted; nil where it is not.
     package var tls: TLS?
@@ -51,7 +51,6 @@ package struct AMQPURI: Hashable, Sendable, CustomStringConvertible {
     /// Asked before each connection is opened, and for fresh tokens while it lasts.
     package var hooks: ConnectionHooks?
 
-    /// Address and login from their parts.
     package init(host: String, port: Int, user: String, password: String, virtualHost: String = "/", tls: TLS? = nil) {
         self.host = host
         self.port = port

@@ -1,41 +1,43 @@
-internal import NIOCore
+package import NIOCore
 package import WarrenAMQP
 
 /// A channel of a client connection.
 ///
-/// The `async` calls may come from anywhere. Everything else — publishing, acknowledging, the callbacks — belongs to
-/// the connection's event loop.
+/// The `async` methods, `onLoop` and `onBeat` may be called from any thread. Everything else, including setting a
+/// callback, requires ``eventLoop``. Debug builds assert this; release builds skip the check, because it would run for
+/// every message.
 package final class ClientChannel: @unchecked Sendable {
+    /// The event loop of the connection.
+    package let eventLoop: any EventLoop
     let number: UInt16
     private let wire: ClientWire
     /// Callbacks of pending methods; the broker replies in the order of the methods.
     private var waiting = CircularBuffer<Reply>()
-    /// Why the channel has ended; nil while it is open.
-    package private(set) var failure: ClientError?
+    private var endReason: ClientError?
     private var content: PartialContent?
     /// Exchange and routing key of `content`, and its header. The memory is reused for the next message.
     private var address: [UInt8] = []
     private var header: [UInt8] = []
 
     /// Called for each `basic.ack` and `basic.nack` in confirm mode: tag, multiple, and whether it is an ack.
-    package var onConfirm: ((UInt64, Bool, Bool) -> Void)?
-    /// Called for each delivery, and for the message behind each `basic.get-ok`.
-    package var onDelivery: ((Delivery) -> Void)?
+    package var onConfirm: ((UInt64, Bool, Bool) -> Void)? { willSet { eventLoop.assertInEventLoop() } }
+    /// Called for each delivery, and for the message that follows each `basic.get-ok`.
+    package var onDelivery: ((Delivery) -> Void)? { willSet { eventLoop.assertInEventLoop() } }
     /// Called for each message that the broker returned because no queue takes it; its confirm follows.
-    package var onReturn: ((ClientMessage) -> Void)?
+    package var onReturn: ((ClientMessage) -> Void)? { willSet { eventLoop.assertInEventLoop() } }
     /// Called with the consumer tag when the broker cancels a consumer, for example because its queue was deleted
     /// (RabbitMQ, "Consumer Cancel Notification").
-    package var onCancel: ((String) -> Void)?
+    package var onCancel: ((String) -> Void)? { willSet { eventLoop.assertInEventLoop() } }
     /// Called when all frames of one read have been handled: a good time to acknowledge them together.
-    package var onBatchEnd: (() -> Void)?
+    package var onBatchEnd: (() -> Void)? { willSet { eventLoop.assertInEventLoop() } }
     /// Called when `isWritable` becomes true again.
-    package var onWritable: (() -> Void)?
+    package var onWritable: (() -> Void)? { willSet { eventLoop.assertInEventLoop() } }
     /// Called when the broker closed the channel or the connection ended.
-    package var onEnd: ((ClientError) -> Void)?
+    package var onEnd: ((ClientError) -> Void)? { willSet { eventLoop.assertInEventLoop() } }
 
-    /// Most octets kept of a body that comes in several frames; the rest is dropped as it arrives. The message's header
-    /// has the whole size.
-    package var keptBodyBytes = Int.max
+    /// The maximum number of bytes kept of a body that arrives in several frames. The rest is discarded as it arrives.
+    /// The message's header still has the full size.
+    package var keptBodyBytes = Int.max { willSet { eventLoop.assertInEventLoop() } }
 
     /// A delivered message; its bytes are valid during the callback.
     package struct Delivery {
@@ -63,16 +65,17 @@ package final class ClientChannel: @unchecked Sendable {
     init(number: UInt16, wire: ClientWire) {
         self.number = number
         self.wire = wire
+        eventLoop = wire.eventLoop
     }
 
-    // MARK: Asking
+    // MARK: From any thread
 
     /// Sends a method and waits for its reply.
     /// - Throws: The error with which the broker closed the channel or the connection.
     @discardableResult
     package func call(_ method: some MethodPayload & Sendable) async throws(ClientError) -> Method {
         let reply: Result<Method, ClientError> = await withCheckedContinuation { continuation in
-            wire.eventLoop.execute { [self] in
+            eventLoop.execute { [self] in
                 ask(method) { continuation.resume(returning: $0) }
             }
         }
@@ -84,7 +87,7 @@ package final class ClientChannel: @unchecked Sendable {
     /// - Throws: The error with which the broker closed the channel or the connection.
     package func call(all methods: [some MethodPayload & Sendable]) async throws(ClientError) {
         guard let last = methods.last else { return }
-        wire.eventLoop.execute { [self] in
+        eventLoop.execute { [self] in
             // A refusal closes the channel, so the last method fails as well.
             for method in methods.dropLast() { ask(method) { _ in } }
         }
@@ -93,49 +96,69 @@ package final class ClientChannel: @unchecked Sendable {
 
     /// Runs work on the connection's loop.
     package func onLoop(_ work: @escaping @Sendable (ClientChannel) -> Void) {
-        wire.eventLoop.execute { [self] in work(self) }
+        eventLoop.execute { [self] in work(self) }
     }
 
     /// Runs work on the connection's loop after a delay; never if the loop has ended by then.
     package func onLoop(afterNanoseconds delay: UInt64, _ work: @escaping @Sendable (ClientChannel) -> Void) {
-        wire.eventLoop.scheduleTask(in: .nanoseconds(Int64(clamping: delay))) { [self] in work(self) }
+        eventLoop.scheduleTask(in: .nanoseconds(Int64(clamping: delay))) { [self] in work(self) }
     }
 
-    /// Runs work on the loop at the next multiple of an interval. So clients with the same interval wake up together, and
-    /// a node stores their messages with one sync.
+    /// Runs work on the loop at the next multiple of an interval. Clients with the same interval then wake up together,
+    /// so a node can store their messages with a single sync.
     package func onBeat(of interval: Duration, _ work: @escaping @Sendable (ClientChannel) -> Void) {
         let length = UInt64(TimeAmount(interval).nanoseconds)
         let beat = NIODeadline.uptimeNanoseconds((NIODeadline.now().uptimeNanoseconds / length + 1) * length)
-        wire.eventLoop.scheduleTask(deadline: beat) { [self] in work(self) }
+        eventLoop.scheduleTask(deadline: beat) { [self] in work(self) }
     }
 
     // MARK: On the loop
 
+    /// Why the channel has ended; nil while it is open.
+    package var failure: ClientError? {
+        eventLoop.assertInEventLoop()
+        return endReason
+    }
+
     /// Sends a method and passes its reply to a callback, for callers that must stay on the event loop. The callback
     /// runs exactly once, with an error if the broker refuses or the connection ends.
     package func ask(_ method: some MethodPayload, then reply: @escaping Reply) {
-        if let failure { return reply(.failure(failure)) }
+        eventLoop.assertInEventLoop()
+        if let endReason { return reply(.failure(endReason)) }
         if wire.isOver { return reply(.failure(.disconnected)) }
         waiting.append(reply)
         wire.send(method, on: number)
     }
 
     /// False while too many bytes wait to be written to the socket.
-    package var isWritable: Bool { wire.isWritable }
+    package var isWritable: Bool {
+        eventLoop.assertInEventLoop()
+        return wire.isWritable
+    }
 
     /// Whether the socket is read. A consumer that cannot keep up sets false, so that messages wait at the broker.
     /// Replies on all channels of the connection wait too.
     package var isReading: Bool {
-        get { wire.isReading }
-        set { wire.isReading = newValue }
+        get {
+            eventLoop.assertInEventLoop()
+            return wire.isReading
+        }
+        set {
+            eventLoop.assertInEventLoop()
+            wire.isReading = newValue
+        }
     }
 
     /// Why the broker blocks publishing on this connection; nil while it does not.
-    package var blockedReason: String? { wire.blockedReason }
+    package var blockedReason: String? {
+        eventLoop.assertInEventLoop()
+        return wire.blockedReason
+    }
 
     /// Publishes a message; it is sent after the event loop's current task.
     @inline(__always)
     package func publish(_ template: PublishTemplate, body: UnsafeRawBufferPointer) {
+        eventLoop.assertInEventLoop()
         template.write(body, channel: number, frameMax: wire.frameMax, into: &wire.outbound)
         wire.flushSoon()
     }
@@ -144,32 +167,37 @@ package final class ClientChannel: @unchecked Sendable {
     /// ``AMQP/ContentHeader/rewriteProperties(of:into:_:)`` writes them.
     package func publish(_ template: PublishTemplate, properties: UnsafeRawBufferPointer, body: UnsafeRawBufferPointer)
     {
+        eventLoop.assertInEventLoop()
         template.write(body, properties: properties, channel: number, frameMax: wire.frameMax, into: &wire.outbound)
         wire.flushSoon()
     }
 
     /// Requeues every unacknowledged delivery of the channel (AMQP 0-9-1 §1.8.3.13: tag 0 means all).
     package func giveBackAll() {
+        eventLoop.assertInEventLoop()
         wire.send(BasicNack(deliveryTag: 0, multiple: true, requeue: true), on: number)
     }
 
     /// Acknowledges a delivery, or with `multiple` all up to it.
     package func acknowledge(_ tag: UInt64, multiple: Bool) {
+        eventLoop.assertInEventLoop()
         wire.send(BasicAck(deliveryTag: tag, multiple: multiple), on: number)
     }
 
     /// Rejects a delivery. Without `requeue` the broker dead-letters or drops the message.
     package func reject(_ tag: UInt64, requeue: Bool) {
+        eventLoop.assertInEventLoop()
         wire.send(BasicReject(deliveryTag: tag, requeue: requeue), on: number)
     }
 
-    // MARK: In
+    // MARK: Receiving
 
     func receive(_ frame: ParsedFrame) {
+        eventLoop.assertInEventLoop()
         switch frame.type {
         case .method:
             let id = frame.payload.count >= 4 ? UInt32(bigEndian: frame.payload.loadUnaligned(as: UInt32.self)) : 0
-            // These three have a routing key, which need not be UTF-8.
+            // `basic.deliver`, `basic.return` and `basic.get-ok` are read by hand: their routing key need not be UTF-8.
             if id == BasicDeliver.id.rawValue {
                 receiveDeliver(frame.payload)
             } else if id == BasicReturn.id.rawValue {
@@ -227,6 +255,7 @@ package final class ClientChannel: @unchecked Sendable {
     private func receiveReturn(_ payload: UnsafeRawBufferPointer) {
         var reader = WireReader(payload)
         do throws(WireError) {
+            // Skip the class, the method and the reply code, and then the reply text.
             _ = try reader.readBytes(6)
             _ = try reader.readShortBytes()
             content = PartialContent(isReturn: true)
@@ -241,15 +270,15 @@ package final class ClientChannel: @unchecked Sendable {
         address.append(contentsOf: bytes)
     }
 
-    /// Most octets reserved for a body before they arrive: the size in the header may be wrong.
-    private static let reserved: UInt64 = 16 << 20
+    /// Limits the memory that is reserved for a body before it arrives, because the size in the header may be wrong.
+    private static let maxReservedBytes: UInt64 = 16 << 20
 
     @inline(__always)
     private func receiveBody(_ payload: UnsafeRawBufferPointer) {
         guard let expected = content?.expected, let received = content?.received else { return }
         if received == 0 {
             if UInt64(payload.count) == expected { return deliver(payload) }
-            content?.body.reserveCapacity(min(Int(min(expected, Self.reserved)), keptBodyBytes))
+            content?.body.reserveCapacity(min(Int(min(expected, Self.maxReservedBytes)), keptBodyBytes))
         }
         let room = max(0, keptBodyBytes - (content?.body.count ?? 0))
         content?.body.append(contentsOf: UnsafeRawBufferPointer(rebasing: payload.prefix(room)))
@@ -292,11 +321,15 @@ package final class ClientChannel: @unchecked Sendable {
         }
     }
 
-    func batchEnded() { onBatchEnd?() }
+    func batchEnded() {
+        eventLoop.assertInEventLoop()
+        onBatchEnd?()
+    }
 
     func end(_ error: ClientError) {
-        guard failure == nil else { return }
-        failure = error
+        eventLoop.assertInEventLoop()
+        guard endReason == nil else { return }
+        endReason = error
         while let reply = waiting.popFirst() { reply(.failure(error)) }
         onEnd?(error)
     }

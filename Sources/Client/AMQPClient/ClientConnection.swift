@@ -28,7 +28,7 @@ package final class ClientConnection: Sendable {
     /// Connects and logs in, on an event loop of `group` or of the process. If the broker sends nothing for two
     /// heartbeat intervals, even during the login, the connection ends and every pending call fails.
     ///
-    /// - Throws: If the broker or the proxy cannot be reached, or refuses the connection.
+    /// - Throws: `ClientError` if the broker or the proxy cannot be reached, or refuses the connection.
     package static func open(
         _ uri: AMQPURI, on group: (any EventLoopGroup)? = nil, heartbeatSeconds: UInt16 = 10,
         greeting: ClientGreeting = ClientGreeting()
@@ -74,14 +74,17 @@ package final class ClientConnection: Sendable {
             throw error
         } catch {
             let reason = ClientError.reason(of: error)
-            let proxyWords = uri.proxy?.explain(.unreachable(reason), port: uri.port)
+            let proxyExplanation = uri.proxy?.explain(.unreachable(reason), port: uri.port)
             let failure: ClientError =
-                proxyWords.map { .proxyFailed("\(uri): \($0)") } ?? .unreachable("\(uri): \(reason)")
+                proxyExplanation.map { .proxyFailed("\(uri): \($0)") } ?? .unreachable("\(uri): \(reason)")
             // The channel never became active, so `channelInactive` does not end the wire.
             loop.execute { wire.end(failure) }
             throw failure
         }
     }
+
+    /// The time between two checks for a new token.
+    private static let tokenCheckInterval: Duration = .seconds(1)
 
     /// Sends each new token to the broker until the connection ends. RabbitMQ closes a connection whose token has expired,
     /// and counts that as a failed delivery of every message that it holds (RabbitMQ, "OAuth 2.0": token expiration).
@@ -89,7 +92,7 @@ package final class ClientConnection: Sendable {
         let renewal = Task { [wire] in
             var sent = first
             while true {
-                try await Task.sleep(for: .seconds(1))
+                try await Task.sleep(for: Self.tokenCheckInterval)
                 guard let new = await token(), new != sent else { continue }
                 sent = new
                 wire.eventLoop.execute {
@@ -111,7 +114,7 @@ package final class ClientConnection: Sendable {
     /// Closes the connection; returns when it is gone.
     package func close() async {
         await onLoop { [wire] in wire.close() }
-        // A RabbitMQ with a memory alarm does not read publishing connections, so it may never answer.
+        // During a memory alarm, RabbitMQ does not read from connections that publish, so it may never answer.
         let limit = eventLoop.scheduleTask(in: Self.closePatience) { [channel] in channel.close(promise: nil) }
         // The caller wanted the close, so an error of the connection does not matter.
         _ = try? await channel.closeFuture.get()

@@ -9,7 +9,7 @@ package enum ClientError: Error, Hashable, Sendable, CustomStringConvertible {
     case badTLS(String)
     /// The connection could not be opened, or the broker stopped answering.
     case unreachable(String)
-    /// The proxy has opened no tunnel to the broker.
+    /// The proxy did not open a tunnel to the broker.
     case proxyFailed(String)
     /// The broker closed the channel or the connection.
     case refused(code: UInt16, text: String)

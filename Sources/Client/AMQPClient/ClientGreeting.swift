@@ -1,4 +1,4 @@
-/// What a client checks and says when the broker has sent `connection.start`.
+/// What a client checks and sends after the broker has sent `connection.start`.
 package struct ClientGreeting: Sendable {
     /// The name under which the broker lists the connection (RabbitMQ, "Connections": client-provided name).
     let connectionName: String?

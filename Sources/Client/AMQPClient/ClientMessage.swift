@@ -2,7 +2,7 @@ internal import WarrenAMQP
 
 /// A received message; its bytes are valid only during the callback.
 package struct ClientMessage {
-    /// Exchange and routing key, each with its length before it.
+    /// Exchange and routing key, each preceded by its length.
     let address: UnsafeRawBufferPointer
     /// The payload of the content header: class, size of the body, properties (AMQP 0-9-1 §4.2.6.1).
     package let header: UnsafeRawBufferPointer

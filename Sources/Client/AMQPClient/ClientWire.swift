@@ -1,7 +1,10 @@
 internal import NIOCore
 internal import WarrenAMQP
 
-/// Reads and writes the frames of a client connection. Everything happens on its event loop.
+/// Reads and writes the frames of a client connection.
+///
+/// Only the initializer and ``opened`` may be used from any thread. Everything else asserts ``eventLoop`` in debug
+/// builds, either here or in ``ClientChannel``.
 final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
@@ -17,15 +20,19 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
     /// Largest frame that is accepted. It is larger than `frameMax`, because RabbitMQ does not split the headers of a
     /// message, and they grow with each dead-lettering.
     private static let maxFrameSize: UInt32 = 16 << 20
+    /// No peer may ask for smaller frames (AMQP 0-9-1 §4.2.3, frame-min-size).
+    private static let minFrameSize: UInt32 = 4096
     private var isFlushScheduled = false
     private(set) var isOver = false
     /// Seconds between heartbeats; 0 for none.
     private let heartbeatSeconds: UInt16
-    private var watch: RepeatedTask?
+    private var heartbeatTimer: RepeatedTask?
+    /// When the broker last sent anything.
     private var heardAt = NIODeadline.now()
-    /// Last check for a silent broker.
-    private var lookedAt = NIODeadline.now()
-    private var hasSpoken = false
+    /// When the heartbeat timer last ran.
+    private var checkedAt = NIODeadline.now()
+    /// Whether anything was sent since the heartbeat timer last ran.
+    private var hasSent = false
     var channels: [UInt16: ClientChannel] = [:]
     var outbound = WireWriter(capacity: 65_536)
     private(set) var frameMax: UInt32 = 131_072
@@ -36,7 +43,7 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
     var isReading = true {
         didSet {
             guard isReading != oldValue, let context else { return }
-            // Without reading, heartbeats went unseen: restart the countdown.
+            // Heartbeats are not seen while the socket is not read, so restart the timeout.
             heardAt = .now()
             context.channel.setOption(.autoRead, value: isReading).whenFailure { [self] in end(.unreachable("\($0)")) }
         }
@@ -56,19 +63,24 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
 
     /// A channel with the lowest number that is free.
     func makeChannel() -> ClientChannel {
+        eventLoop.assertInEventLoop()
         let number = (1...UInt16.max).first { channels[$0] == nil } ?? .max
         let channel = ClientChannel(number: number, wire: self)
         channels[number] = channel
         return channel
     }
 
-    // MARK: Out
+    // MARK: Sending
 
     /// False while too many bytes wait to be written to the socket.
-    var isWritable: Bool { context?.channel.isWritable ?? false }
+    var isWritable: Bool {
+        eventLoop.assertInEventLoop()
+        return context?.channel.isWritable ?? false
+    }
 
     /// Flushes after the event loop's current task, so that several frames go out at once.
     func flushSoon() {
+        eventLoop.assertInEventLoop()
         guard !isFlushScheduled else { return }
         isFlushScheduled = true
         eventLoop.execute { [self] in
@@ -78,24 +90,27 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
     }
 
     func flush() {
+        eventLoop.assertInEventLoop()
         guard let context, outbound.count > 0 else { return }
         var buffer = context.channel.allocator.buffer(capacity: outbound.count)
         buffer.writeBytes(outbound.bytes)
         outbound.reset()
-        hasSpoken = true
+        hasSent = true
         context.writeAndFlush(wrapOutboundOut(buffer), promise: nil)
     }
 
     func send(_ method: some MethodPayload, on channel: UInt16) {
+        eventLoop.assertInEventLoop()
         outbound.writeMethodFrame(method, channel: channel)
         flushSoon()
     }
 
     func close() { send(ConnectionClose(replyCode: 200, replyText: "bye"), on: 0) }
 
-    // MARK: In
+    // MARK: Receiving
 
     func channelActive(context: ChannelHandlerContext) {
+        eventLoop.assertInEventLoop()
         self.context = context
         ProtocolHeader.bytes.withUnsafeBytes { outbound.write($0) }
         flush()
@@ -103,27 +118,28 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
     }
 
     /// Sends a heartbeat if nothing else was sent. Ends the connection if nothing was received for two intervals (AMQP
-    /// 0-9-1 §4.2.7): a frozen broker's sockets stay open.
+    /// 0-9-1 §4.2.7), because the sockets of a frozen broker stay open.
     private func watchHeartbeats() {
         guard heartbeatSeconds > 0 else { return }
         heardAt = .now()
-        lookedAt = heardAt
+        checkedAt = heardAt
         let half = TimeAmount.milliseconds(Int64(heartbeatSeconds) * 500)
-        watch = eventLoop.scheduleRepeatedTask(initialDelay: half, delay: half) { [self] _ in
+        heartbeatTimer = eventLoop.scheduleRepeatedTask(initialDelay: half, delay: half) { [self] _ in
             let now = NIODeadline.now()
             // If this event loop itself was stalled, received bytes may still be unread.
-            if now - lookedAt > half * 2 || !isReading { heardAt = now }
-            lookedAt = now
+            if now - checkedAt > half * 2 || !isReading { heardAt = now }
+            checkedAt = now
             if now - heardAt > half * 4 { return end(.unreachable("\(uri): missed heartbeats")) }
-            if !hasSpoken {
+            if !hasSent {
                 outbound.writeHeartbeat()
                 flush()
             }
-            hasSpoken = false
+            hasSent = false
         }
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+        eventLoop.assertInEventLoop()
         if heartbeatSeconds > 0 { heardAt = .now() }
         var bytes = unwrapInboundIn(data)
         if var kept = rest {
@@ -155,11 +171,13 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
     }
 
     func channelReadComplete(context: ChannelHandlerContext) {
+        eventLoop.assertInEventLoop()
         for channel in channels.values { channel.batchEnded() }
         flush()
     }
 
     func channelWritabilityChanged(context: ChannelHandlerContext) {
+        eventLoop.assertInEventLoop()
         guard context.channel.isWritable else { return }
         for channel in channels.values { channel.onWritable?() }
         flush()
@@ -193,17 +211,17 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
             ]
             var properties: FieldTable = ["product": .string("Warren"), "capabilities": .table(capabilities)]
             if let name = greeting.connectionName { properties["connection_name"] = .string(name) }
+            let plainResponse: [UInt8] = [0] + Array(uri.user.utf8) + [0] + Array(uri.password.utf8)
             send(
                 ConnectionStartOK(
-                    clientProperties: properties,
-                    mechanism: uri.hasExternalLogin ? "EXTERNAL" : "PLAIN",
-                    response: uri.hasExternalLogin
-                        ? [] : [0] + Array(uri.user.utf8) + [0] + Array(uri.password.utf8), locale: "en_US"),
+                    clientProperties: properties, mechanism: uri.hasExternalLogin ? "EXTERNAL" : "PLAIN",
+                    response: uri.hasExternalLogin ? [] : plainResponse, locale: "en_US"),
                 on: 0)
         case .connectionTune(let tune):
             if tune.frameMax != 0 { frameMax = min(frameMax, tune.frameMax) }
-            // AMQP 0-9-1 §4.2.3: no peer may ask for less (frame-min-size).
-            guard frameMax >= 4096 else { return end(.unreachable("\(uri): it asks for frames of \(frameMax) bytes")) }
+            guard frameMax >= Self.minFrameSize else {
+                return end(.unreachable("\(uri): it asks for frames of \(frameMax) bytes"))
+            }
             send(ConnectionTuneOK(channelMax: tune.channelMax, frameMax: frameMax, heartbeat: heartbeatSeconds), on: 0)
             send(ConnectionOpen(virtualHost: uri.virtualHost), on: 0)
         case .connectionOpenOK:
@@ -223,9 +241,10 @@ final class ClientWire: ChannelInboundHandler, @unchecked Sendable {
 
     /// Fails every pending call and closes the socket.
     func end(_ error: ClientError) {
+        eventLoop.assertInEventLoop()
         guard !isOver else { return }
         isOver = true
-        watch?.cancel()
+        heartbeatTimer?.cancel()
         openPromise.fail(error)
         for channel in channels.values { channel.end(error) }
         channels.removeAll()

@@ -1,4 +1,4 @@
-/// What every connection to an address asks its owner, because the answers change over time.
+/// Callbacks through which a connection gets information that changes over time.
 package final class ConnectionHooks: Hashable, Sendable {
     /// Returns why no connection may be opened now, such as a tunnel that is down; nil if there is no such reason.
     let obstacle: @Sendable () -> String?
@@ -13,7 +13,7 @@ package final class ConnectionHooks: Hashable, Sendable {
     }
 
     /// Closures cannot be compared, so only the same object is equal.
-    package static func == (left: ConnectionHooks, right: ConnectionHooks) -> Bool { left.exact == right.exact }
+    package static func == (left: ConnectionHooks, right: ConnectionHooks) -> Bool { left === right }
     /// By identity, like `==`.
     package func hash(into hasher: inout Hasher) { hasher.combine(ObjectIdentifier(self)) }
 }

@@ -3,7 +3,7 @@ import WarrenProxy
 
 /// The address of a management API as the user types it: a whole URL, or a host with or without a port.
 package struct BrokerAddress: Hashable, Sendable {
-    /// Why a text is no address, and what to write instead. Never contains a login.
+    /// Why a text is not an address, and what to write instead. Never contains a login.
     package struct Invalid: Error, Hashable, CustomStringConvertible {
         package let description: String
     }
@@ -19,9 +19,12 @@ package struct BrokerAddress: Hashable, Sendable {
 }
 
 extension BrokerAddress {
-
     /// RabbitMQ's ports (https://www.rabbitmq.com/docs/networking#ports).
-    private static let (httpPort, httpsPort, amqpPorts) = (15672, 15671, [5672, 5671])
+    private static let httpPort = 15672
+    private static let httpsPort = 15671
+    private static let amqpPorts = [5672, 5671]
+    /// Each management port is this much higher than the corresponding AMQP port.
+    private static let managementPortOffset = 10000
 
     /// Whether a word of the command line is meant as an address. Any other word is a subcommand.
     package static func isMeant(by word: String) -> Bool {
@@ -37,10 +40,12 @@ extension BrokerAddress {
         lacksPlainHTTP = false
     }
 
-    /// Without a scheme, this machine is asked over HTTP first. Another machine is asked over HTTPS, and over HTTP only
-    /// if `allowsInsecure`.
+    /// Parses an address that the user has typed.
     ///
-    /// - Throws: If the text is no address of a management API.
+    /// If the address has no scheme, this machine is tried over HTTP first. Another machine is tried over HTTPS, and
+    /// then over HTTP only if `allowsInsecure` is true.
+    ///
+    /// - Throws: If the text is not the address of a management API.
     package init(_ text: String, allowsInsecure: Bool) throws(Invalid) {
         let pieces = text.split(separator: "://", maxSplits: 1, omittingEmptySubsequences: false)
         let scheme = pieces.count == 2 ? pieces[0].lowercased() : nil
@@ -77,13 +82,16 @@ extension BrokerAddress {
         if let port, Self.amqpPorts.contains(port) {
             throw Invalid(
                 description:
-                    "\(port) is the AMQP port, and Warren needs the management port; try \(host):\(port + 10000)")
+                    "\(port) is the AMQP port, and Warren needs the management port; "
+                    + "try \(host):\(port + Self.managementPortOffset)"
+            )
         }
         let plain = ["http://\(host):\(port ?? Self.httpPort)"]
         let encrypted = (port.map { [$0] } ?? [Self.httpsPort, 443]).map { "https://\(host):\($0)" }
         let isLoopback = HostName(host).isLoopback
+        let remoteURLs = allowsInsecure ? encrypted + plain : encrypted
         self.init(
-            urls: isLoopback ? plain + encrypted.prefix(1) : encrypted + (allowsInsecure ? plain : []),
+            urls: isLoopback ? plain + encrypted.prefix(1) : remoteURLs,
             name: String(authority), isWhole: false, lacksPlainHTTP: !isLoopback && !allowsInsecure)
     }
 
@@ -104,13 +112,14 @@ extension BrokerAddress {
         text.lastIndex(of: "@").map { text[text.index(after: $0)...] } ?? text
     }
 
-    /// The host, an IPv6 address with its brackets, and the port (RFC 3986 §3.2).
+    /// Splits an authority into host and port (RFC 3986 §3.2). An IPv6 address keeps its brackets.
     private static func split(_ authority: Substring) throws(Invalid) -> (host: Substring, port: Int?) {
         var host = authority.prefix { $0 != ":" }
         if authority.hasPrefix("[") || authority.count(where: { $0 == ":" }) > 1 {
             host = authority.firstIndex(of: "]").map { authority[...$0] } ?? ""
-            var octets = in6_addr()
-            guard host.hasPrefix("["), inet_pton(AF_INET6, String(host.dropFirst().dropLast()), &octets) == 1 else {
+            var addressBytes = in6_addr()
+            guard host.hasPrefix("["), inet_pton(AF_INET6, String(host.dropFirst().dropLast()), &addressBytes) == 1
+            else {
                 throw Invalid(description: "write HOST:PORT, and an IPv6 address in brackets, such as [::1]:15672")
             }
         } else if host.isEmpty || !host.allSatisfy({ $0.isLetter || $0.isNumber || ".-_".contains($0) }) {

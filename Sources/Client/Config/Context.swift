@@ -36,6 +36,7 @@ package struct Context: Hashable, Sendable {
     package var theme: String?
     /// How often to refresh.
     package var refresh: Duration?
+    /// The allowed values of ``patience``, in seconds.
     package static let patiences = 2.0...300
     /// Seconds for which a consumer may hold a message before that is a problem.
     package var patience: Double?
@@ -43,13 +44,12 @@ package struct Context: Hashable, Sendable {
     package var lossyQueues: [String] = []
     /// Whether Warren may write messages to the disk by itself: safety copies, and the copy of a purge.
     package var allowsCopies = true
-    /// Which proxy the connections take.
+    /// Which proxy the connections use.
     package var proxies = ProxyRules.environment
     /// The command that opens the ``Tunnel``: program and arguments, or a single text for a shell; empty for none.
     package var tunnelCommand: [String] = []
     /// The variables with the passwords and tokens of all contexts. The tunnel's command does not get them.
     var secretVariables = Notify().secretVariables
-
 }
 
 /// The colour that marks a context. The theme decides the shade.
@@ -73,7 +73,7 @@ extension PasswordSource: CustomStringConvertible, CustomDebugStringConvertible,
     /// The source; a plain password is hidden.
     package var description: String { words(.password) }
 
-    /// The source in the words of the configuration.
+    /// The source as it is written in the configuration file.
     func words(_ secret: Secret) -> String {
         switch self {
         case .file(let path): "\(secret.rawValue)_file \(path)"

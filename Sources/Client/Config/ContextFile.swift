@@ -35,12 +35,12 @@ import Yams
 package struct ContextFile: Sendable {
     /// The contexts in the order of the file.
     package let contexts: [Context]
-    /// How to tell of a problem that appears.
+    /// How to notify the user of a new problem.
     package var notify = Notify()
-    /// The file, for errors.
+    /// The path of the file, which errors mention.
     package let file: String
 
-    /// The board polls all contexts at once, each with its own connections.
+    /// The number is limited because the list of contexts polls all of them at once, each over its own connections.
     private static let maxContexts = 200
 
     private static let fields = [
@@ -50,8 +50,8 @@ package struct ContextFile: Sendable {
         "copies", "patience",
     ]
 
-    /// The user's contexts: those of a file, by default of `$XDG_CONFIG_HOME/warren/config.yaml`; none if that default
-    /// file does not exist.
+    /// Reads the contexts from `path`, or by default from `$XDG_CONFIG_HOME/warren/config.yaml`. If the default file
+    /// does not exist, there are no contexts.
     ///
     /// - Throws: If the file cannot be read, or has a wrong or unknown field.
     package static func load(path: String?, environment: [String: String]) throws(FileError) -> ContextFile {
@@ -68,7 +68,7 @@ package struct ContextFile: Sendable {
     }
 
     /// The contexts in a text. `mode` is the mode of the file. `home` replaces `~/` in a path;
-    /// other relative paths begin at the file's folder.
+    /// other relative paths start from the file's directory.
     static func parse(_ text: String, file: URL, mode: Int, home: String?) throws(FileError) -> ContextFile {
         let yaml = try YAMLFile(text, name: file.path(percentEncoded: false))
         guard let root = yaml.root else { return ContextFile(contexts: [], file: yaml.name) }
@@ -128,6 +128,7 @@ private struct ContextReader {
     let home: String?
     let folder: URL
 
+    private static let refreshSeconds = 0.5...60
     private static let secretFields = [
         "password", "password_file", "password_command", "password_env", "token_file", "token_command", "token_env",
     ]
@@ -241,7 +242,7 @@ private struct ContextReader {
         guard let parts, schemes.contains(parts.scheme?.lowercased() ?? ""), parts.host?.isEmpty == false else {
             throw yaml.error(node, "\(path).\(field)", "this is not an \(schemes.joined(separator: " or ")) address")
         }
-        // The address is shown and logged, and others may read the file: no password may be in an address.
+        // The address is shown and logged, and others may read the file, so it must not contain a password.
         guard parts.user == nil, parts.password == nil else {
             throw yaml.error(node, "\(path).\(field)", "remove the login; use 'user' and 'password_file'")
         }
@@ -274,7 +275,7 @@ private struct ContextReader {
     private func proxies(mode: Int) throws(FileError) -> ProxyRules {
         guard let node = given["proxy"], let text = try text("proxy") else { return .environment }
         guard text != "none" else { return .direct }
-        // Without its scheme, a word such as "off" would be taken for a host.
+        // Without its scheme, a word such as "off" would be mistaken for a host.
         guard text.contains("://") else {
             throw yaml.error(node, path + ".proxy", "use http://host:port, socks5h://host:port or none")
         }
@@ -302,7 +303,7 @@ private struct ContextReader {
 
     private func refresh() throws(FileError) -> Duration? {
         guard let node = given["refresh"] else { return nil }
-        guard let seconds = node.float, (0.5...60).contains(seconds) else {
+        guard let seconds = node.float, Self.refreshSeconds.contains(seconds) else {
             throw yaml.error(node, path + ".refresh", "use 0.5 to 60 seconds")
         }
         return .milliseconds(Int((seconds * 1000).rounded()))

@@ -1,6 +1,6 @@
 import Foundation
 
-/// Why a file of the user cannot be used: which file, which place, and what would be right.
+/// Why one of the user's files cannot be used. It names the file, the place in it, and what was expected.
 package struct FileError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The file, if the error concerns one.
     package var file: String?
@@ -27,15 +27,15 @@ package struct FileError: Error, Hashable, Sendable, CustomStringConvertible {
 }
 
 extension String {
-    /// The text with a blank for each character that would control a terminal.
+    /// The text with each control character replaced by a space.
     var withoutControls: String {
         String(unicodeScalars.map { $0.properties.generalCategory == .control ? " " : Character($0) })
     }
 }
 
 extension Error {
-    /// Why a call on a file has failed, in the system's words: "Is a directory". On Linux, Foundation 6.3 has only a
-    /// number for most causes: "NSCocoaErrorDomain error 256".
+    /// The operating system's message for a failed file operation, such as "Is a directory". On Linux, Foundation 6.3
+    /// describes most causes only by a number, such as "NSCocoaErrorDomain error 256".
     package var systemReason: String {
         switch (self as? CocoaError)?.underlying {
         case let cause as POSIXError: String(cString: strerror(cause.code.rawValue))

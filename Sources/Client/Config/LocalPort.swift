@@ -19,7 +19,8 @@ struct LocalPort: Hashable, Sendable, CustomStringConvertible {
             let descriptor = socket(address.ai_family, address.ai_socktype, address.ai_protocol)
             guard descriptor >= 0 else { return false }
             defer { close(descriptor) }
-            // On loopback only a listener with a full backlog lets a connection wait.
+            // On loopback, connecting blocks only if the listener's backlog is full, so a timeout means that the port
+            // is open.
             var limit = timeval(tv_sec: 1, tv_usec: 0)
             setsockopt(descriptor, SOL_SOCKET, SO_SNDTIMEO, &limit, socklen_t(MemoryLayout<timeval>.size))
             return connect(descriptor, address.ai_addr, address.ai_addrlen) == 0 || errno == EINPROGRESS
@@ -30,8 +31,8 @@ struct LocalPort: Hashable, Sendable, CustomStringConvertible {
 extension Context {
     private static let defaultPorts = ["http": 15672, "https": 443, "amqp": 5672, "amqps": 5671]
 
-    /// The ports at which the tunnel begins: that of the proxy (`ssh -D`), or else those of the addresses. `awaited`
-    /// lead to the management API.
+    /// The local ports of the tunnel: the proxy's port (`ssh -D`), or else the ports of the addresses. The `awaited`
+    /// ports are those that lead to the management API.
     var tunnelPorts: (awaited: [LocalPort], all: [LocalPort]) {
         guard case .always(let proxy) = proxies else { return (Self.ports(of: urls), Self.ports(of: urls + amqpURLs)) }
         let ports = proxy.host.isLoopback ? [LocalPort(host: proxy.host, number: proxy.port)] : []

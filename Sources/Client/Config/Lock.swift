@@ -1,5 +1,6 @@
-/// The lock of an endpoint: while it is closed, nothing there can be changed. Endpoints on other machines start locked,
-/// to prevent changes in production by mistake: the user must type its name first.
+/// Protects a broker from accidental changes. While the lock is closed, nothing can be changed there.
+///
+/// Brokers on other machines start locked. The user unlocks one by typing its name.
 package struct Lock: Hashable, Sendable {
     /// How long an endpoint stays unlocked.
     package static let openTime: Duration = .seconds(15 * 60)
@@ -18,8 +19,8 @@ package struct Lock: Hashable, Sendable {
         self.closes = closes
     }
 
-    /// The lock of an endpoint at the start: closed unless the endpoint is on this machine. `locked` from the context
-    /// overrides that.
+    /// Creates a lock that is closed unless the endpoint is on this machine. The context's `locked` setting overrides
+    /// that.
     package init(name: String, isLoopback: Bool, locked: Bool? = nil) {
         self.init(name: name, closes: locked ?? !isLoopback)
     }
@@ -33,7 +34,7 @@ package struct Lock: Hashable, Sendable {
         return openUntil - now
     }
 
-    /// Opens it for ``openTime`` if the name is right. Returns whether it is.
+    /// Opens the lock for ``openTime`` if the name matches. Returns whether it matched.
     package mutating func unlock(_ name: String, at now: Duration) -> Bool {
         guard name == self.name else { return false }
         openUntil = now + Self.openTime

@@ -5,7 +5,7 @@ package enum LoginPrompt {
     /// Whether there is a terminal to ask at. Standard output may still be a pipe.
     package static var isAvailable: Bool { isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1 }
 
-    /// The settings of the terminal before the echo was switched off, for the handler of signals.
+    /// The settings of the terminal before the echo was switched off, for the signal handler.
     private nonisolated(unsafe) static var original = termios()
 
     /// Asks for the password, and first for the user unless `user` names one. Returns nil for ctrl-d, and if the echo
@@ -60,7 +60,7 @@ package enum LoginPrompt {
         }
         var silent = original
         silent.c_lflag = silent.c_lflag & ~tcflag_t(ECHO) | tcflag_t(ECHONL)
-        // No ctrl-z: after `fg` the shell would have switched the echo on again.
+        // Disable ctrl-z, because after `fg` the shell would have switched the echo on again.
         let noKey = UInt8(truncatingIfNeeded: fpathconf(STDIN_FILENO, Int32(_PC_VDISABLE)))
         withUnsafeMutableBytes(of: &silent.c_cc) { $0[Int(VSUSP)] = noKey }
         // Keys that were typed ahead have been echoed, so they are dropped.

@@ -5,16 +5,19 @@ import Yams
 package struct NewContext: Hashable, Sendable {
     package var name: String
     package var urls: [String]
-    /// Each of these is left out if it is empty.
-    package var user = "", authorities = "", tunnelCommand = ""
-    package var isReadOnly = false, isInsecure = false
+    /// The user, the CA file and the tunnel command are left out of the file if they are empty.
+    package var user = ""
+    package var authorities = ""
+    package var tunnelCommand = ""
+    package var isReadOnly = false
+    package var isInsecure = false
 
     package init(name: String, urls: [String]) {
         self.name = name
         self.urls = urls
     }
 
-    /// The context as a later start reads it.
+    /// The context as Warren would read it back from the file.
     ///
     /// - Throws: If the configuration would refuse it. The error names the field.
     package func checked() throws(FileError) -> Context {
@@ -22,7 +25,7 @@ package struct NewContext: Hashable, Sendable {
             .context(named: name)
     }
 
-    /// Adds the context to the user's file, which is made if there is none. Every other byte of the file stays.
+    /// Adds the context to the user's file, which is created if necessary. The rest of the file stays unchanged.
     /// Returns the file's path.
     ///
     /// - Throws: If the file has an error or a context of this name, or cannot be written.
@@ -46,7 +49,8 @@ package struct NewContext: Hashable, Sendable {
         return named.path(percentEncoded: false)
     }
 
-    /// The text of a file with this context. It is read back, so an unusual layout gives an error and never damage.
+    /// Returns the text of a file with this context added. The result is parsed again, so an unusual layout causes an
+    /// error instead of a damaged file.
     func added(to text: String, file: URL) throws(FileError) -> String {
         let before = try parse(text, file)
         guard !before.contexts.contains(where: { $0.name == name }) else {
@@ -75,7 +79,7 @@ package struct NewContext: Hashable, Sendable {
         }
         let list = sections[place].value
         if let mark = list.mapping == nil ? nil : list.mark, all.indices.contains(mark.line - 1) {
-            // The contexts may stand in braces.
+            // The contexts may be written as a flow mapping, in braces.
             let line = all[mark.line - 1].unicodeScalars
             if line.dropFirst(mark.column - 1).first == "{" {
                 let entry = "\(Self.quoted(name)): {\(fields.joined(separator: ", "))}"
@@ -109,12 +113,12 @@ package struct NewContext: Hashable, Sendable {
             + flags.filter { $1 }.map { name, _ in "\(name): true" }
     }
 
-    /// A text as a scalar of YAML, in single quotes unless it is one plain word.
+    /// A text as a YAML scalar, in single quotes unless it is one plain word.
     private static func quoted(_ text: String) -> String {
         text.wholeMatch(of: /[A-Za-z][A-Za-z0-9._\/-]*/) != nil ? text : "'\(text.replacing("'", with: "''"))'"
     }
 
-    /// Writes beside the file and renames, so that a full disk or a crash leaves the old file.
+    /// Writes a temporary file and renames it, so that a full disk or a crash leaves the old file.
     private static func replace(_ file: URL, with text: String, mode: Int) throws {
         try FileManager.default.createDirectory(at: file.deletingLastPathComponent(), withIntermediateDirectories: true)
         let path = file.path(percentEncoded: false)

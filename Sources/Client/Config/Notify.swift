@@ -1,6 +1,6 @@
 import Yams
 
-/// How the console tells of a problem that appears: `notify` in the configuration.
+/// How the console notifies the user of a new problem. This is the `notify` section of the configuration.
 ///
 /// ```yaml
 /// notify:
@@ -19,7 +19,7 @@ package struct Notify: Hashable, Sendable {
     /// The variables that hold logins. The command does not get them.
     package var secretVariables: Set<String> = ["WARREN_PASSWORD"]
 
-    /// Rings the bell.
+    /// The default, which only rings the bell.
     package init() {}
 
     /// Whether the bell or a command is on.
@@ -27,6 +27,7 @@ package struct Notify: Hashable, Sendable {
 }
 
 extension Notify {
+    private static let timeoutSeconds = 1.0...30
     init(_ node: Node, in yaml: YAMLFile) throws(FileError) {
         self.init()
         let given = try yaml.fields(of: node, at: "notify", allowed: ["bell", "command", "timeout"])
@@ -39,7 +40,7 @@ extension Notify {
         }
         ringsBell = given["bell"] == nil ? command.isEmpty : try yaml.flag(given["bell"], at: "notify.bell")
         if let node = given["timeout"] {
-            guard let seconds = node.float, (1...30).contains(seconds) else {
+            guard let seconds = node.float, Self.timeoutSeconds.contains(seconds) else {
                 throw yaml.error(node, "notify.timeout", "use 1 to 30 seconds")
             }
             timeout = .seconds(seconds)

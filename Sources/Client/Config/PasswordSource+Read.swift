@@ -12,11 +12,11 @@ package struct PasswordError: Error, Hashable, Sendable, CustomStringConvertible
 }
 
 extension PasswordSource {
-    /// What a source gives. The raw value begins the names of its fields in the configuration.
+    /// What a source provides. The raw value is the prefix of its fields in the configuration, as in `token_file`.
     package enum Secret: String, Sendable {
         case password, token
 
-        /// Its maximum length, bytes. A token lists the user's permissions.
+        /// The maximum length in bytes. A token may be longer, because it lists the user's permissions.
         fileprivate var maxLength: Int { self == .password ? 4096 : 16_384 }
     }
 
@@ -44,7 +44,7 @@ extension PasswordSource {
 
     /// Reads the password from the first line of a file. Blocks the calling thread.
     ///
-    /// - Throws: If the file cannot be read, or begins with no line of text.
+    /// - Throws: If the file cannot be read, or its first line is empty or not text.
     package static func read(_ secret: Secret = .password, file path: String) throws(PasswordError) -> String {
         let text: String
         do throws(FileError) {

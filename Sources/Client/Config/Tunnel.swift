@@ -9,8 +9,8 @@ import WarrenProxy
     import SystemPackage
 #endif
 
-/// The command that opens the way to a context's broker, such as `ssh -N -L …`. It runs until this process ends, and is
-/// started again when it dies. It has no terminal; only the last line of its output is ever shown.
+/// The command that forwards a local port to a context's broker, such as `ssh -N -L …`. It runs until this process
+/// ends, and is started again when it dies. It has no terminal; only the last line of its output is ever shown.
 package final class Tunnel: Sendable {
     /// Why a tunnel is not open, without control characters.
     package struct Failure: Error, Hashable, CustomStringConvertible {
@@ -26,9 +26,11 @@ package final class Tunnel: Sendable {
 
     /// How long the command may take to open its port.
     private static let startLimit: Duration = .seconds(30)
-    /// The pause before a restart doubles within this range while restarts fail, so that a refused login at an SSH server
-    /// does not get the user banned.
+    /// The pause before a restart doubles within this range while restarts fail, so that an SSH server does not ban the
+    /// user for repeated failed logins.
     private static let pauses: ClosedRange<Duration> = .seconds(1)...(.seconds(60))
+    /// The time between two checks whether the port is open.
+    private static let portCheckInterval: Duration = .milliseconds(50)
     /// The tunnels that are open or being opened, by the names of their contexts.
     private static let tunnels = Mutex<[String: Task<Result<Tunnel, Failure>, Never>]>([:])
 
@@ -42,7 +44,6 @@ package final class Tunnel: Sendable {
 
     private init(_ context: Context) {
         command = TunnelProcess.command(for: context)
-
         ports = context.tunnelPorts
     }
 
@@ -70,7 +71,7 @@ package final class Tunnel: Sendable {
     /// Replaces the receiver of events.
     package func report(to receiver: @escaping @Sendable (Event) -> Void) { listener.withLock { $0 = receiver } }
 
-    private func tell(_ event: Event) { listener.withLock { $0 }?(event) }
+    private func notify(_ event: Event) { listener.withLock { $0 }?(event) }
 
     private func begin() async -> Result<Tunnel, Failure> {
         do throws(Failure) {
@@ -88,16 +89,16 @@ package final class Tunnel: Sendable {
         while true {
             if let running = process.take() {
                 let since = ContinuousClock.now
-                tell(.down("the tunnel command \(await running.end.value)"))
+                notify(.down("the tunnel command \(await running.end.value)"))
                 if .now - since > Self.pauses.upperBound { pause = Self.pauses.lowerBound }
             }
             guard (try? await Task.sleep(for: pause)) != nil else { return }
             pause = min(pause * 2, Self.pauses.upperBound)
             do throws(Failure) {
                 process = try await start()
-                tell(.openAgain)
+                notify(.openAgain)
             } catch {
-                tell(.down(error.description))
+                notify(.down(error.description))
             }
         }
     }
@@ -117,7 +118,7 @@ package final class Tunnel: Sendable {
                 current.withLock { $0 = process }
                 return process
             }
-            guard .now < deadline, (try? await Task.sleep(for: .milliseconds(50))) != nil else {
+            guard .now < deadline, (try? await Task.sleep(for: Self.portCheckInterval)) != nil else {
                 process.kill()
                 throw Failure(
                     description:
@@ -133,23 +134,30 @@ package final class Tunnel: Sendable {
 
 /// One run of a tunnel command, in a session of its own.
 private final class TunnelProcess: Sendable {
-    /// Runs the command beside a guard, which waits for the end of a pipe from this process and then ends the process
-    /// group. So the tunnel ends even if this process crashes or is killed.
+    /// Runs the command together with a watchdog. The watchdog waits until a pipe from this process closes, and then
+    /// kills the process group. The tunnel therefore ends even if this process crashes or is killed.
     private static let script = """
         exec 3<&0 </dev/null
         (trap '' TERM; read line <&3; kill -TERM 0; sleep 2; kill -KILL 0) >/dev/null 2>&1 &
         exec "$@" 3<&-
         """
-    /// How much of the output is kept, bytes, and how much of its last line is shown, characters.
-    private static let (maxOutput, maxLine) = (4096, 200)
+    /// How much of the end of the output is kept.
+    private static let maxOutputBytes = 4096
+    /// How much of the output's last line is shown.
+    private static let maxLineCharacters = 200
+    /// How long to wait for the last line after the command has ended.
+    private static let outputTimeout: Duration = .seconds(2)
+    /// How long the commands may take to end when this process exits.
+    private static let exitTimeout: Duration = .seconds(1)
 
     /// The process groups that run.
     private static let groups = Mutex<Set<Int32>>([])
-    /// The guard needs a moment, and the next `warren` of a script would find the port taken. So `exit` waits.
+    /// Makes `exit` wait for the commands to end. The watchdog alone would need a moment, and in a script the next run
+    /// of `warren` would find the port in use.
     private static let endsAtExit: Void = { atexit { TunnelProcess.endAll() } }()
 
     private let state = State()
-    /// Completes when the command and its children are gone, with words such as "ended with status 255 (…)".
+    /// Completes when the command and its children are gone, with a text such as "ended with status 255 (…)".
     let end: Task<String, Never>
 
     private final class State: Sendable {
@@ -157,7 +165,7 @@ private final class TunnelProcess: Sendable {
         let hasEnded = Atomic(false)
     }
 
-    /// The context's command under the guard, without secrets in its environment.
+    /// The context's command with its watchdog, without secrets in its environment.
     static func command(for context: Context) -> UserCommand {
         let words = UserCommand.program(for: context.tunnelCommand)
         var command = UserCommand(words: ["/bin/sh", "-c", script, "warren-tunnel"] + words, limit: .zero)
@@ -166,7 +174,6 @@ private final class TunnelProcess: Sendable {
     }
 
     init(_ command: UserCommand) {
-
         Self.endsAtExit
         end = Task { [state] in
             defer { state.hasEnded.store(true, ordering: .relaxed) }
@@ -200,13 +207,13 @@ private final class TunnelProcess: Sendable {
         }
         // A child that has left the group may keep the output open.
         Task {
-            try await Task.sleep(for: .seconds(2))
+            try await Task.sleep(for: outputTimeout)
             send.finish()
         }
-        let said = await lastLine.first { _ in true }.flatMap { $0.isEmpty ? nil : " (\($0))" } ?? ""
+        let detail = await lastLine.first { _ in true }.flatMap { $0.isEmpty ? nil : " (\($0))" } ?? ""
         switch result.terminationStatus {
-        case .exited(let code): return "ended with status \(code)\(said)"
-        case .signaled(let number): return "was ended by signal \(number)\(said)"
+        case .exited(let code): return "ended with status \(code)\(detail)"
+        case .signaled(let number): return "was ended by signal \(number)\(detail)"
         }
     }
 
@@ -220,19 +227,19 @@ private final class TunnelProcess: Sendable {
     private static func readLastLine(of pipe: FileDescriptor) -> String {
         defer { try? pipe.close() }
         var kept = [UInt8]()
-        var buffer = [UInt8](repeating: 0, count: maxOutput)
+        var buffer = [UInt8](repeating: 0, count: maxOutputBytes)
         while let count = try? buffer.withUnsafeMutableBytes({ try pipe.read(into: $0) }), count > 0 {
-            kept = (kept + buffer[..<count]).suffix(maxOutput)
+            kept = (kept + buffer[..<count]).suffix(maxOutputBytes)
         }
         let line = String(decoding: kept, as: UTF8.self).split(whereSeparator: \.isNewline).last ?? ""
-        return String(line.prefix(maxLine)).withoutControls.trimmingCharacters(in: .whitespaces)
+        return String(line.prefix(maxLineCharacters)).withoutControls.trimmingCharacters(in: .whitespaces)
     }
 
-    /// Asks the commands to end, and kills what is left after a second.
+    /// Asks the commands to end, and kills those that still run after ``exitTimeout``.
     private static func endAll() {
         let all = groups.withLock { $0 }
         for group in all { Foundation.kill(-group, SIGTERM) }
-        let deadline = ContinuousClock.now + .seconds(1)
+        let deadline = ContinuousClock.now + exitTimeout
         while !groups.withLock({ $0.isEmpty }), .now < deadline { usleep(5000) }
         for group in groups.withLock({ $0 }) { Foundation.kill(-group, SIGKILL) }
     }

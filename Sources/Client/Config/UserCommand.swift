@@ -22,12 +22,12 @@ package struct UserCommand: Sendable {
     /// Changes to this program's environment; nil removes a variable.
     package var variables: [String: String?] = [:]
     var limit: Duration
-    /// With the terminal, a command stays in the process group of this program: another group may not read from the
-    /// terminal. Without, the command gets a session of its own, where `/dev/tty` cannot be opened.
+    /// Whether the command may use the terminal. If so, it stays in this program's process group, because another group
+    /// may not read from the terminal. Otherwise it gets a session of its own, where `/dev/tty` cannot be opened.
     var hasTerminal: Bool
     /// The standard input of a command without a terminal.
     package var input: String
-    /// Whether the standard output is returned. Otherwise it goes to the terminal, or without one is dropped.
+    /// Whether the standard output is returned. Otherwise it goes to the terminal, or is discarded if there is none.
     var isOutputKept: Bool
     /// Whether the error output of a command without a terminal goes to this program's or is dropped.
     var showsErrors = false
@@ -50,8 +50,8 @@ package struct UserCommand: Sendable {
         (words.count == 1 ? ["/bin/sh", "-c"] : ["/usr/bin/env"]) + words
     }
 
-    /// Runs a command that does something, and waits for its end. Without a terminal, ctrl-c cannot cut the command
-    /// short.
+    /// Runs a command for its effect, and waits until it ends. The command gets no terminal, so ctrl-c cannot interrupt
+    /// it.
     ///
     /// - Throws: If the command cannot be started, fails, or exceeds the limit.
     package static func run(_ words: [String], variables: [String: String?], limit: Duration) async throws(Failure) {
@@ -61,7 +61,8 @@ package struct UserCommand: Sendable {
         _ = try await command.run()
     }
 
-    /// Kills the commands without a terminal, with their children: after this process, nothing enforces their limit.
+    /// Kills the commands that have no terminal, and their children. Once this process has ended, nothing would enforce
+    /// their time limit.
     package static func killDetached() {
         detached.withLock { for leader in $0 { kill(-leader, SIGKILL) } }
     }

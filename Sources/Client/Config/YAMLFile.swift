@@ -3,7 +3,7 @@ package import Yams
 
 /// A YAML file that reports errors with their line and field.
 package struct YAMLFile {
-    /// Maximum size of a configuration file, bytes.
+    /// The maximum size of a configuration file, in bytes.
     package static let maxSize = 1 << 20
 
     /// The path, or another name for errors.
@@ -50,7 +50,7 @@ package struct YAMLFile {
         return text
     }
 
-    /// The folder of the user's configuration: `$XDG_CONFIG_HOME/warren`, by default `~/.config/warren`
+    /// The directory of the user's configuration: `$XDG_CONFIG_HOME/warren`, by default `~/.config/warren`
     /// (https://specifications.freedesktop.org/basedir-spec/latest/); `nil` if there is no home directory.
     package static func folder(_ environment: [String: String]) -> URL? {
         let config = environment["XDG_CONFIG_HOME"].flatMap { $0.hasPrefix("/") ? URL(filePath: $0) : nil }
@@ -60,7 +60,7 @@ package struct YAMLFile {
 
     /// The fields of a mapping in the order of the file.
     ///
-    /// - Throws: If the node is no mapping.
+    /// - Throws: If the node is not a mapping.
     package func fields(of node: Node, at path: String?, expected: String) throws(FileError) -> [Field] {
         guard let mapping = node.mapping else { throw error(node, path, "fields are expected here: \(expected)") }
         return mapping.map { Field(name: $0.key.scalar?.string ?? "", key: $0.key, value: $0.value) }
@@ -68,7 +68,7 @@ package struct YAMLFile {
 
     /// The fields of a mapping by their names.
     ///
-    /// - Throws: If the node is no mapping, or has a field that is not allowed.
+    /// - Throws: If the node is not a mapping, or has a field that is not allowed.
     package func fields(of node: Node, at path: String?, allowed: [String]) throws(FileError) -> [String: Node] {
         let names = allowed.joined(separator: ", ")
         var found: [String: Node] = [:]
@@ -82,7 +82,7 @@ package struct YAMLFile {
         return found
     }
 
-    /// The texts of a scalar or of a list of scalars; `nil` for anything else and for what is left empty.
+    /// The texts of a scalar or of a list of scalars; `nil` for any other node, or if a text is empty.
     package func texts(of node: Node) -> [(text: String, node: Node)]? {
         let nodes = node.sequence.map(Array.init) ?? [node]
         var texts: [(text: String, node: Node)] = []

@@ -14,10 +14,10 @@ package actor BearerToken {
     /// Gets the newest token. The description of an error is shown to the user.
     package typealias Fetch = @Sendable () async throws -> String
 
-    /// A token is fetched again this long before it expires, because the broker's clock may be ahead.
+    /// A token is fetched again this many seconds before it expires, because the broker's clock may be ahead.
     private static let margin = 10.0
-    /// The shortest time between two fetches, seconds: a source that fails, or that gives an expired token, is not asked
-    /// for every request.
+    /// The minimum number of seconds between two fetches. Without it, a source that fails or returns an expired token
+    /// would be asked for every request.
     private static let shortestPause = 3.0
 
     private let fetch: Fetch
@@ -58,7 +58,7 @@ package actor BearerToken {
         do {
             let token = try await fetch()
             result = .failure(.notBegun("the login", reason: "the token must be printable ASCII without spaces"))
-            // A line end in a token would end the field of the HTTP request.
+            // A line break in a token would end the HTTP header.
             if !token.isEmpty, token.utf8.allSatisfy({ (0x21...0x7E).contains($0) }) {
                 result = .success(token)
                 dueAt = (Self.expiry(of: token) ?? .infinity) - Self.margin
@@ -78,8 +78,9 @@ package actor BearerToken {
         let parts = token.split(separator: ".", omittingEmptySubsequences: false)
         guard parts.count == 3 else { return nil }
         // Base64 for URLs, without padding (RFC 7515 §2).
-        let letters = String(parts[1].map { $0 == "-" ? "+" : $0 == "_" ? "/" : $0 })
-        let claims = Data(base64Encoded: letters + String(repeating: "=", count: (4 - letters.count % 4) % 4))
+        let base64 = String(parts[1]).replacing("-", with: "+").replacing("_", with: "/")
+        let padding = String(repeating: "=", count: (4 - base64.count % 4) % 4)
+        let claims = Data(base64Encoded: base64 + padding)
         return claims.flatMap { try? JSONDecoder().decode(Claims.self, from: $0) }?.exp
     }
 }

@@ -9,8 +9,10 @@ actor ClientDirectory {
 
     /// After this time another client may have connected from the same address and port.
     private static let lifetime: Duration = .seconds(60)
-    /// The pause between two requests is at least this long, and at least this many times the reply time.
-    private static let (shortestPause, replyShare) = (Duration.seconds(1), 20)
+    /// The minimum pause between two requests.
+    private static let shortestPause: Duration = .seconds(1)
+    /// The pause is also at least this many times as long as the last reply took.
+    private static let pausePerReplyTime = 20
     /// How long an answer waits for the names. Names that come later are in the next answer.
     private static let patience: Duration = .seconds(1)
 
@@ -48,7 +50,8 @@ actor ClientDirectory {
             names = Dictionary(connections.map { ($0.name, $0.client) }) { first, _ in first }
             loadedAt = start
         }
-        let pause = connections == nil ? Self.lifetime : max(Self.shortestPause, (.now - start) * Self.replyShare)
+        let pause =
+            connections == nil ? Self.lifetime : max(Self.shortestPause, (.now - start) * Self.pausePerReplyTime)
         notBefore = .now + pause
         isLoading = false
     }

@@ -4,7 +4,7 @@ package import WarrenProxy
 package enum ConfigurationError: Error, Hashable, Sendable {
     /// The text is not an http or https URL with a host; the text itself may hold a password and is not repeated.
     case notAnAddress
-    /// The text is no http or https URL of a Prometheus endpoint, or it holds a user.
+    /// The text is not an http or https URL of a Prometheus endpoint, or it holds a user.
     case notAMetricsAddress
     /// A user is named, but no password was found.
     case passwordMissing(user: String)

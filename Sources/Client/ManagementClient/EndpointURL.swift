@@ -6,7 +6,7 @@ package import WarrenProxy
     import Foundation
 #endif
 
-/// The parsed address of a management API, with the login apart from the address.
+/// The parsed address of a management API, with the login kept separately.
 package struct EndpointURL: Hashable, Sendable {
     /// The address without userinfo, query and trailing slash, such as `http://localhost:15672`. Safe to show.
     package let address: String

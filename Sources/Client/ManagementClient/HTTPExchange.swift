@@ -17,15 +17,15 @@ final class HTTPExchange: HTTPClientResponseDelegate, @unchecked Sendable {
     /// The body of the reply exceeds its limit.
     struct TooLarge: Error {}
 
-    let result: EventLoopPromise<Transport.Reply>
+    let result: EventLoopPromise<HTTPTransport.Reply>
     private let request: HTTPClient.Request
     private let client: HTTPClient
     private let limits: RemoteLimits
-    /// See ``Transport/Request/sink``.
+    /// See ``HTTPTransport/Request/sink``.
     private let sink: (@Sendable (ByteBuffer) -> Void)?
     private var task: HTTPClient.Task<Void>?
     /// The reply, as far as it has arrived.
-    private var reply: Transport.Reply?
+    private var reply: HTTPTransport.Reply?
     private var bodyBytes = 0
     private var queuedAt = NIODeadline.now()
     private var sentAt: ContinuousClock.Instant?
@@ -87,7 +87,7 @@ final class HTTPExchange: HTTPClientResponseDelegate, @unchecked Sendable {
             return send()
         }
         if error is TooLarge, !isSuccess {
-            // The status tells enough; the rest of an endless error page does not matter.
+            // The status is enough; the rest of an endless error page does not matter.
             reply?.body = ByteBuffer()
             return finish()
         }
@@ -113,7 +113,7 @@ final class HTTPExchange: HTTPClientResponseDelegate, @unchecked Sendable {
     func didSendRequestHead(task: HTTPClient.Task<Void>, _ head: HTTPRequestHead) { sentAt = .now }
 
     func didReceiveHead(task: HTTPClient.Task<Void>, _ head: HTTPResponseHead) -> EventLoopFuture<Void> {
-        reply = Transport.Reply(
+        reply = HTTPTransport.Reply(
             status: Int(head.status.code), body: ByteBuffer(), retryAfter: head.headers.first(name: "Retry-After"),
             location: head.headers.first(name: "Location"))
         return check(size: head.headers.first(name: "Content-Length").flatMap { Int($0) } ?? 0, on: task.eventLoop)

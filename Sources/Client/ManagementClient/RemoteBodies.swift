@@ -98,7 +98,7 @@ struct GetBody: Encodable {
 
 extension AckMode {
     /// The broker's name for this mode. LavinMQ (1.0 to 2.9) does not know "ack_requeue_true" and rejects such messages
-    /// without requeueing them: reading them would delete them.
+    /// without requeueing them, so reading them would delete them.
     func word(for product: EndpointCapabilities.Product) -> String {
         switch (product, self) {
         case (.lavinMQ, .requeue): AckMode.rejectRequeue.rawValue
@@ -196,12 +196,12 @@ extension QueuePageRequest {
     /// The path of the whole list.
     var scope: String { "/api/queues" + (vhost.map { "/" + $0.percentEncoded } ?? "") }
 
-    /// The same request for RabbitMQ, which compares octets and ignores the case of ASCII letters only
+    /// The same request for RabbitMQ, which compares bytes and ignores the case of ASCII letters only
     /// (`rabbit_mgmt_util:match_value`). It reads other letters in an expression that begins with `(*UTF)`.
     var readingLetters: QueuePageRequest {
         if nameFilter.utf8.allSatisfy({ $0 < 0x80 }) { return self }
         var request = self
-        // `\Q` and `\E` enclose a text that is no expression.
+        // `\Q` and `\E` enclose literal text.
         let text = nameFilter.replacing(#"\E"#, with: #"\E\\E\Q"#)
         request.nameFilter = "(*UTF)" + (usesRegex ? nameFilter : #"\Q\#(text)\E"#)
         request.usesRegex = true

@@ -7,7 +7,7 @@ extension RemoteEndpoint {
     /// - Throws: `forbidden` without the tag administrator.
     package func declareVhost(name: String) async throws(EndpointError) {
         try await send(
-            Transport.Request(
+            HTTPTransport.Request(
                 method: .PUT, path: "/api/vhosts/\(name.percentEncoded)", resource: "vhost '\(name)'",
                 doing: "declaring", tagNeeded: "administrator"))
     }
@@ -15,7 +15,7 @@ extension RemoteEndpoint {
     /// - Throws: `notFound` if the vhost does not exist, `forbidden` without the tag administrator.
     package func deleteVhost(name: String) async throws(EndpointError) {
         try await send(
-            Transport.Request(
+            HTTPTransport.Request(
                 method: .DELETE, path: "/api/vhosts/\(name.percentEncoded)", resource: "vhost '\(name)'",
                 doing: "deleting", tagNeeded: "administrator"))
     }
@@ -26,26 +26,26 @@ extension RemoteEndpoint {
     ) async throws(EndpointError) {
         let id = ObjectID(vhost: vhost, name: name)
         try await send(
-            Transport.Request(
+            HTTPTransport.Request(
                 method: .PUT, path: Self.path("exchanges", id), resource: Self.title("exchange", id),
-                doing: "declaring", body: try Transport.encode(DeclareExchangeBody(settings))))
+                doing: "declaring", body: try HTTPTransport.encode(DeclareExchangeBody(settings))))
     }
 
     /// - Throws: `refused` if `ifUnused` finds bindings.
     package func deleteExchange(vhost: String, name: String, ifUnused: Bool) async throws(EndpointError) {
         let id = ObjectID(vhost: vhost, name: name)
         try await send(
-            Transport.Request(
+            HTTPTransport.Request(
                 method: .DELETE, path: Self.path("exchanges", id) + (ifUnused ? "?if-unused=true" : ""),
                 resource: Self.title("exchange", id), doing: "deleting"))
     }
 
     /// - Throws: `notFound` if one of the two ends does not exist.
     package func bind(_ binding: BindingInfo) async throws(EndpointError) {
-        let body = try Transport.encode(BindBody(routingKey: binding.routingKey, arguments: binding.arguments))
+        let body = try HTTPTransport.encode(BindBody(routingKey: binding.routingKey, arguments: binding.arguments))
         do throws(EndpointError) {
             try await send(
-                Transport.Request(
+                HTTPTransport.Request(
                     method: .POST, path: Self.path(between: binding), resource: Self.title(binding), doing: "adding",
                     body: body))
         } catch .notFound {
@@ -68,7 +68,7 @@ extension RemoteEndpoint {
         }
         guard let key else { throw .notFound(Self.title(binding)) }
         try await send(
-            Transport.Request(
+            HTTPTransport.Request(
                 method: .DELETE, path: path + "/" + key.percentEncoded, resource: Self.title(binding),
                 doing: "removing"))
     }
@@ -80,11 +80,11 @@ extension RemoteEndpoint {
         // RabbitMQ's HTTP API calls the default exchange `amq.default`.
         let id = ObjectID(vhost: vhost, name: exchange.isEmpty ? "amq.default" : exchange)
         let resource = exchange.isEmpty ? "the default exchange" : Self.title("exchange", id)
-        let request = Transport.Request(
+        let request = HTTPTransport.Request(
             method: .POST, path: Self.path("exchanges", id) + "/publish", resource: resource,
-            doing: "publishing to", body: try Transport.encode(PublishBody(message)))
+            doing: "publishing to", body: try HTTPTransport.encode(PublishBody(message)))
         do throws(EndpointError) {
-            let answer: PublishReply = try Transport.decode(
+            let answer: PublishReply = try HTTPTransport.decode(
                 try await perform(request), what: "the answer to publishing")
             return answer.routed
         } catch {
@@ -103,25 +103,25 @@ extension RemoteEndpoint {
         let id = ObjectID(vhost: vhost, name: queue)
         let product = try await capabilities().product
         let reply = try await perform(
-            Transport.Request(
+            HTTPTransport.Request(
                 method: .POST, path: Self.path("queues", id) + "/get", resource: Self.title("queue", id),
                 doing: "reading",
-                body: try Transport.encode(
+                body: try HTTPTransport.encode(
                     GetBody(count: max(1, count), ackMode: mode.word(for: product), truncate: truncate))))
-        let messages: [GetReply] = try Transport.decode(reply, what: "the messages of \(Self.title("queue", id))")
+        let messages: [GetReply] = try HTTPTransport.decode(reply, what: "the messages of \(Self.title("queue", id))")
         return messages.map(\.message)
     }
 
     /// - Throws: `notFound` if the connection is closed.
     package func closeConnection(name: String, reason: String) async throws(EndpointError) {
         try await send(
-            Transport.Request(
+            HTTPTransport.Request(
                 method: .DELETE, path: "/api/connections/\(name.percentEncoded)", resource: "connection '\(name)'",
                 doing: "closing", headers: [("X-Reason", reason)]))
     }
 
     static func path(_ kind: String, _ id: ObjectID) -> String {
-        // The default exchange's empty name cannot stand in a path.
+        // The default exchange's empty name cannot be used in a path.
         let name = kind == "exchanges" && id.name.isEmpty ? "amq.default" : id.name
         return "/api/\(kind)/\(id.vhost.percentEncoded)/\(name.percentEncoded)"
     }

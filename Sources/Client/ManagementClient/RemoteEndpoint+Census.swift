@@ -22,7 +22,7 @@ extension RemoteEndpoint: QueueCounting {
     private static let vhostsLifetime: Duration = .seconds(30)
 
     /// The counts from Prometheus. For nodes that do not answer there, RabbitMQ lists the queues with a few columns.
-    /// Warren and LavinMQ sort a page for less than such a list costs, so for them the result is then nil.
+    /// On Warren and LavinMQ a sorted page is cheaper than such a list, so the result is nil in that case.
     package func census(vhost: String?) async throws(EndpointError) -> QueueCounts? {
         let capabilities = try await capabilities()
         switch try await scrape(vhost: vhost, capabilities) {
@@ -41,7 +41,7 @@ extension RemoteEndpoint: QueueCounting {
                 return QueueCounts(
                     entries: entries, source: .management(reason: failure.reason), replyTime: .now - began)
             } catch .server(status: 500, _) {
-                // The statistics fail. Pages can do without them.
+                // The broker's statistics are failing. Pages of queues can be read without them.
                 return nil
             }
         }
@@ -90,7 +90,8 @@ extension RemoteEndpoint: QueueCounting {
         {
             return .failure(.init(reason: "there are too many vhosts to check the user's permissions"))
         }
-        let open = Set(all.filter { !$0.isClosed && (vhost == nil || $0.name.exact == vhost.exact) }.map(\.name.exact))
+        let requested = all.filter { vhost == nil || $0.name.exact == vhost.exact }
+        let open = Set(requested.filter { !$0.isClosed }.map(\.name.exact))
         guard !open.isEmpty else { return .failure(.init(reason: "the user has no permission in this vhost")) }
         do throws(MetricsScraper.Failure) {
             guard capabilities.product == .lavinMQ, scraper.addresses.named.isEmpty else {

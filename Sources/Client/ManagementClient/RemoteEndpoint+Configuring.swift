@@ -11,13 +11,15 @@ extension RemoteEndpoint: Configuring {
         if let vhost { _ = try await metadata(of: vhost) }
         var found: [Setting] = []
         // One list has the users and their limits.
-        for kind in Setting.Kind.allCases where kinds.contains(kind) && !(kind == .userLimit && kinds.contains(.user)) {
+        for kind in Setting.Kind.allCases where kinds.contains(kind) {
+            if kind == .userLimit, kinds.contains(.user) { continue }
             found += try await everySetting(kind)
         }
         return found.filter { setting in
             let id = setting.id
-            return kinds.contains(id.kind) && (vhost == nil || !id.kind.isOfVhost || id.vhost.exact == vhost.exact)
-                && (name == nil || id.name.exact == name.exact)
+            let matchesVhost = vhost == nil || !id.kind.isOfVhost || id.vhost.exact == vhost.exact
+            let matchesName = name == nil || id.name.exact == name.exact
+            return kinds.contains(id.kind) && matchesVhost && matchesName
         }.sorted { $0.id.order < $1.id.order }
     }
 
@@ -158,7 +160,8 @@ extension RemoteEndpoint: Configuring {
     private func remove(_ path: String, _ resource: String, tag: String) async throws(EndpointError) {
         do throws(EndpointError) {
             try await send(
-                Transport.Request(method: .DELETE, path: path, resource: resource, doing: "removing", tagNeeded: tag))
+                HTTPTransport.Request(
+                    method: .DELETE, path: path, resource: resource, doing: "removing", tagNeeded: tag))
         } catch .notFound {
             // It is gone, as the caller wants.
         }
@@ -170,8 +173,9 @@ extension RemoteEndpoint: Configuring {
     ) async throws(EndpointError) {
         do throws(EndpointError) {
             try await send(
-                Transport.Request(
-                    method: method, path: path, resource: resource, tagNeeded: tag, body: try Transport.encode(body)))
+                HTTPTransport.Request(
+                    method: method, path: path, resource: resource, tagNeeded: tag, body: try HTTPTransport.encode(body)
+                ))
         } catch .refused(let resource, let reason) {
             throw .refused(resource, reason: Self.withoutPasswords(reason).withoutEscapes)
         } catch .server(let status, let reason) {
@@ -179,7 +183,7 @@ extension RemoteEndpoint: Configuring {
         }
     }
 
-    /// A long reason was cut, perhaps inside of a password and before the `@` that marks it.
+    /// A long reason has been truncated, possibly in the middle of a password and before the `@` that identifies it.
     private static func withoutPasswords(_ reason: String) -> String {
         guard reason.count >= RemoteLimits.maxReasonLength, let last = reason.ranges(of: "://").last else {
             return reason.hidingPasswords

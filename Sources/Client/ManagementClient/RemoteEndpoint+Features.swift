@@ -10,10 +10,9 @@ extension RemoteEndpoint: FeatureInspecting {
     /// - Throws: `forbidden` without the tag administrator.
     package func enableFeatureFlag(_ name: String) async throws(EndpointError) {
         try await send(
-            Transport.Request(
+            HTTPTransport.Request(
                 method: .PUT, path: "/api/feature-flags/\(name.percentEncoded)/enable",
                 resource: "feature flag '\(name)'", doing: "enabling", tagNeeded: "administrator",
-                body: try Transport.encode(JSONValue.object([:]))))
+                body: try HTTPTransport.encode(JSONValue.object([:]))))
     }
-
 }

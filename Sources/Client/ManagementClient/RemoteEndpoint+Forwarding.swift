@@ -44,7 +44,7 @@ extension RemoteEndpoint: Forwarding {
 
     private func restart(_ path: String, _ resource: String) async throws(EndpointError) {
         try await send(
-            Transport.Request(
+            HTTPTransport.Request(
                 method: .DELETE, path: path + "/restart", resource: resource, doing: "restarting",
                 tagNeeded: "policymaker"))
     }

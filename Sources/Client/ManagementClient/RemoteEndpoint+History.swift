@@ -13,6 +13,7 @@ extension RemoteEndpoint: HistoryKeeping {
             case .channel(let name): ("/api/channels/\(name.percentEncoded)", ["msg_rates"])
             case .node(let name): ("/api/nodes/\(name.percentEncoded)", ["node_stats"])
             }
+        // Both parameters are in seconds.
         func read(span: Int, step: Int) async throws(EndpointError) -> [KeptSample] {
             let query = series.map { "\($0)_age=\(span)&\($0)_incr=\(step)" }.joined(separator: "&")
             return KeptSample.all(

@@ -6,7 +6,8 @@ extension RemoteEndpoint {
     package func exchanges(_ request: ListRequest) async throws(EndpointError) -> Page<ExchangeInfo> {
         var page: Page<ExchangeInfo> = try await list(
             "/api/exchanges", request, what: "the list of exchanges", name: \.name, vhost: \.vhost, tag: "management")
-        // LavinMQ 2.9 lists the default exchange by its name in URLs. No broker lets a client declare that name.
+        // LavinMQ 2.9 lists the default exchange under the name that URLs use for it. No broker lets a client declare
+        // that name.
         for place in page.items.indices where page.items[place].name == "amq.default" { page.items[place].name = "" }
         return page
     }

@@ -11,8 +11,8 @@ extension RemoteEndpoint {
         if queue.node == nil { queue.node = lavinMQ?.node }
     }
 
-    /// LavinMQ counts each message that no queue takes as returned, although it returns only the mandatory ones. They
-    /// count as dropped, so that no loss looks harmless.
+    /// LavinMQ counts every unroutable message as returned, although it returns only the mandatory ones. Warren counts
+    /// them as dropped instead, so that a loss never looks harmless.
     func countReturnsAsDrops(in stats: inout MessageStats) {
         guard lavinMQ != nil, stats.dropUnroutable == nil else { return }
         stats.dropUnroutable = stats.returnUnroutable

@@ -15,8 +15,8 @@ extension RemoteEndpoint: MirrorSynchronising {
 
     private func act(_ action: String, on queue: QueueID) async throws(EndpointError) {
         try await send(
-            Transport.Request(
+            HTTPTransport.Request(
                 method: .POST, path: Self.path("queues", queue) + "/actions", resource: Self.title("queue", queue),
-                doing: "synchronising", tagNeeded: "administrator", body: try Transport.encode(["action": action])))
+                doing: "synchronising", tagNeeded: "administrator", body: try HTTPTransport.encode(["action": action])))
     }
 }

@@ -5,7 +5,7 @@ package import WarrenManagementModel
 
 /// The parts of ``Surveying`` that concern a node itself.
 extension RemoteEndpoint {
-    /// From `ra_metrics`.
+    /// Reads the size of a node's write-ahead log from the Prometheus family `ra_metrics`.
     package func writeAheadLog(ofNode name: String) async -> WriteAheadLog? {
         await readings(.raft, on: [name]).first?.writeAheadLog
     }
@@ -19,12 +19,12 @@ extension RemoteEndpoint {
 
     /// `GET /api/health/checks/certificate-expiration/DAYS/days`.
     package func certificates(expiringWithinDays days: Int) async throws(EndpointError) -> [ExpiringCertificate]? {
-        var request = Transport.Request(
+        var request = HTTPTransport.Request(
             method: .GET, path: "/api/health/checks/certificate-expiration/\(days)/days", resource: "the certificates",
             tagNeeded: "management")
         request.answeringStatus = 503
         do throws(EndpointError) {
-            let check: CertificateCheck = try Transport.decode(try await perform(request), what: request.resource)
+            let check: CertificateCheck = try HTTPTransport.decode(try await perform(request), what: request.resource)
             return check.certificates
         } catch .notFound {
             return nil

@@ -5,16 +5,17 @@ package import WarrenManagementModel
 import WarrenProxy
 
 extension RemoteEndpoint: NodeAsking {
-    /// Empty behind a tunnel or a port mapping, and for a user who is told no listeners.
+    /// The other nodes that can be asked directly. Empty behind a tunnel or a port mapping, and for a user who cannot
+    /// see the listeners.
     package var neighbours: [String] { links.neighbours }
 
-    /// RabbitMQ 4.1 and later answer this health check without a login, and write no line to their log. From an older
-    /// one any answer counts.
+    /// RabbitMQ 4.1 and later answer this health check without a login, and write no line to their log. For older
+    /// releases, any answer counts as a heartbeat.
     package func heartbeat(of neighbour: String?) async -> Heartbeat {
         guard let transport = links.heartbeats(to: neighbour) else { return .refused }
         do throws(EndpointError) {
             _ = try await transport.perform(
-                Transport.Request(method: .GET, path: "/api/health/checks/is-in-service", resource: "its health"))
+                HTTPTransport.Request(method: .GET, path: "/api/health/checks/is-in-service", resource: "its health"))
             return .answers
         } catch {
             return switch error {
@@ -49,7 +50,8 @@ extension RemoteEndpoint: NodeAsking {
         return identity
     }
 
-    /// From `ra_metrics`, at the named addresses or else at the usual port of the endpoint's host.
+    /// Lists the quorum queues from `ra_metrics`, at the named addresses or else at the usual port of the endpoint's
+    /// host.
     package func quorumQueues() async -> [QueueID] {
         if let known = links.quorumQueues.withLock({ $0 }) { return known }
         let found = await scraper.quorumQueues()
@@ -62,14 +64,14 @@ extension RemoteEndpoint: NodeAsking {
         try await ask("/api/nodes?disable_stats=true", "the list of nodes", over: links.slowStatus)
     }
 
-    private func ask<Value: Decodable>(_ path: String, _ resource: String, over link: Transport)
+    private func ask<Value: Decodable>(_ path: String, _ resource: String, over link: HTTPTransport)
         async throws(EndpointError) -> Value
     {
-        let request = Transport.Request(method: .GET, path: path, resource: resource, tagNeeded: "monitoring")
-        return try Transport.decode(try await link.perform(request), what: resource)
+        let request = HTTPTransport.Request(method: .GET, path: path, resource: resource, tagNeeded: "monitoring")
+        return try HTTPTransport.decode(try await link.perform(request), what: resource)
     }
 
-    /// The answer has 5 kB for each quorum queue.
+    /// The Raft term of each quorum queue on a node. The reply has 5 kB for each queue.
     package func terms(on node: String) async -> [QueueID: Int]? {
         await readings(.raft, on: [node]).first?.terms
     }
@@ -81,7 +83,7 @@ extension RemoteEndpoint: NodeAsking {
     }
 
     func readings(_ family: MetricsReader.Family, on nodes: [String]) async -> [MetricsScraper.NodeMetrics] {
-        // Neither can be asked for now: they may hang.
+        // Use the last overview and vhosts, because new requests for them may hang.
         let (overview, vhosts) = recent.withLock { ($0.overview, $0.vhosts?.list) }
         guard let overview, let vhosts, !scraper.addresses.isOff else { return [] }
         let open = Set(vhosts.filter { !$0.isClosed }.map(\.name.exact))
@@ -93,19 +95,21 @@ extension RemoteEndpoint: NodeAsking {
 final class NodeLinks: Sendable {
     private static let heartbeatLimits = RemoteLimits(
         connectTimeout: Heartbeat.limit, requestTimeout: Heartbeat.limit, maxReplySize: RemoteLimits.maxErrorBodySize)
-    /// Enough for three silent members of seven.
+    /// Long enough for a queue's status while three of its seven members do not answer.
     private static let statusTime = Duration.seconds(8)
-    /// Enough for two silent members before 4.3.
+    /// Long enough for a queue's status before RabbitMQ 4.3, while two members do not answer.
     private static let slowStatusTime = Duration.seconds(28)
     private static let maxNeighbours = 64
+    /// Behind a load balancer, several requests may be waiting for the node that does not answer.
+    private static let statusConnections = 16
 
-    let status: Transport
+    let status: HTTPTransport
     /// For the requests that wait longer for a silent node.
-    let slowStatus: Transport
+    let slowStatus: HTTPTransport
     let identity = Mutex<EndpointCapabilities?>(nil)
     let quorumQueues = Mutex<[QueueID]?>(nil)
-    private let own: Transport
-    private let others = Mutex<[String: Transport]>([:])
+    private let own: HTTPTransport
+    private let others = Mutex<[String: HTTPTransport]>([:])
     private let tls: TLSConfiguration
     private let proxies: ProxyRules
 
@@ -113,27 +117,29 @@ final class NodeLinks: Sendable {
         _ url: EndpointURL, credentials: Credentials, tls: TLSConfiguration, proxy: ProxyServer?, proxies: ProxyRules,
         obstacle: @escaping RemoteEndpoint.Obstacle
     ) {
-        func link(waiting time: Duration) -> Transport {
+        func link(waiting time: Duration) -> HTTPTransport {
             var limits = RemoteLimits(connectTimeout: Heartbeat.limit, requestTimeout: time)
-            // Behind a load balancer, several questions may wait at the silent node.
-            limits.connections = 16
-            return Transport(url, credentials: credentials, limits: limits, tls: tls, proxy: proxy, obstacle: obstacle)
+            limits.connections = Self.statusConnections
+            return HTTPTransport(
+                url, credentials: credentials, limits: limits, tls: tls, proxy: proxy, obstacle: obstacle)
         }
         status = link(waiting: Self.statusTime)
         slowStatus = link(waiting: Self.slowStatusTime)
-        own = Transport(url, credentials: nil, limits: Self.heartbeatLimits, tls: tls, proxy: proxy, obstacle: obstacle)
+        own = HTTPTransport(
+            url, credentials: nil, limits: Self.heartbeatLimits, tls: tls, proxy: proxy, obstacle: obstacle)
         self.tls = tls
         self.proxies = proxies
     }
 
     var neighbours: [String] { others.withLock { $0.keys.sorted() } }
 
-    func heartbeats(to neighbour: String?) -> Transport? {
+    func heartbeats(to neighbour: String?) -> HTTPTransport? {
         guard let neighbour else { return own }
         return others.withLock { $0[neighbour] }
     }
 
-    /// Adds the nodes of an overview. A node that is down has no listeners, so none is forgotten.
+    /// Adds the nodes of an overview. Nodes are never removed, because one that is down has no listeners in the
+    /// overview.
     func learn(_ overview: Overview) {
         let url = own.url
         let scheme = url.isEncrypted ? "https" : "http"
@@ -147,7 +153,7 @@ final class NodeLinks: Sendable {
             else { continue }
             do {
                 let proxy = try proxies.proxy(for: address.hostName, isEncrypted: url.isEncrypted)
-                let link = Transport(
+                let link = HTTPTransport(
                     address, credentials: nil, limits: Self.heartbeatLimits, tls: tls, proxy: proxy,
                     obstacle: own.obstacle)
                 others.withLock { if $0[node] != nil || $0.count < Self.maxNeighbours { $0[node] = link } }

@@ -12,7 +12,7 @@ extension RemoteEndpoint {
     }
 
     /// Empty if the broker does not know the path.
-    /// - Throws: After every other failure: a missing operator policy would hide a limit.
+    /// - Throws: On any other failure, because a missing operator policy would hide a limit.
     package func operatorPolicies(vhost: String?) async throws(EndpointError) -> [PolicyInfo] {
         let scope = vhost.map { "/" + $0.percentEncoded } ?? ""
         let policies: [PolicyInfo]
@@ -49,9 +49,9 @@ extension RemoteEndpoint {
     package func setPolicy(_ policy: PolicyInfo) async throws(EndpointError) {
         do throws(EndpointError) {
             try await send(
-                Transport.Request(
+                HTTPTransport.Request(
                     method: .PUT, path: Self.path("policies", policy.id), resource: Self.title("policy", policy.id),
-                    doing: "setting", tagNeeded: "policymaker", body: try Transport.encode(SetPolicyBody(policy))))
+                    doing: "setting", tagNeeded: "policymaker", body: try HTTPTransport.encode(SetPolicyBody(policy))))
         } catch .refused(let resource, let reason) {
             // RabbitMQ escapes HTML characters in this reply (`escape_html_tags`).
             throw .refused(resource, reason: reason.withoutEscapes)
@@ -62,7 +62,7 @@ extension RemoteEndpoint {
     package func clearPolicy(vhost: String, name: String) async throws(EndpointError) {
         let id = ObjectID(vhost: vhost, name: name)
         try await send(
-            Transport.Request(
+            HTTPTransport.Request(
                 method: .DELETE, path: Self.path("policies", id), resource: Self.title("policy", id),
                 doing: "clearing", tagNeeded: "policymaker"))
     }

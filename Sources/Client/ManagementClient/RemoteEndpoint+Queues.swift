@@ -31,7 +31,7 @@ extension RemoteEndpoint {
         ).items
     }
 
-    /// A Warren sends them in one reply, with only the columns that are needed.
+    /// The counts of all queues. A Warren broker sends them in one reply, with only the columns that are needed.
     package func queueCounts() async throws(EndpointError) -> [QueueCounts.Entry] {
         guard try await capabilities().product == .warren else { return try await queueCountsByPage() }
         let counters = ["deliver_get", "ack", "deliver_no_ack", "get_no_ack"].map { ",message_stats.\($0)" }

@@ -33,7 +33,7 @@ extension RemoteEndpoint: ReplicaInspecting {
     /// - Throws: `forbidden` without the tag administrator.
     package func rebalanceLeaders() async throws(EndpointError) {
         try await send(
-            Transport.Request(
+            HTTPTransport.Request(
                 method: .POST, path: "/api/rebalance/queues", resource: "the queues' leaders", doing: "moving",
                 tagNeeded: "administrator"))
     }
@@ -42,9 +42,9 @@ extension RemoteEndpoint: ReplicaInspecting {
         _ method: HTTPMethod, _ vhost: String, _ queue: String, _ what: String, _ node: String
     ) async throws(EndpointError) {
         try await send(
-            Transport.Request(
+            HTTPTransport.Request(
                 method: method, path: Self.path(vhost, queue) + what, resource: Self.title(vhost, queue),
-                doing: "changing", tagNeeded: "administrator", body: try Transport.encode(ReplicaBody(node: node))))
+                doing: "changing", tagNeeded: "administrator", body: try HTTPTransport.encode(ReplicaBody(node: node))))
     }
 
     private static func path(_ vhost: String, _ queue: String) -> String {

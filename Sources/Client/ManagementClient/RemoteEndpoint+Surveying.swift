@@ -159,7 +159,12 @@ private struct Samples: Decodable {
         }
         // The levels of a queue are one step ahead of its counters, with a time that has not come yet.
         let newest = found.values.compactMap(\.first?.timestamp)
-        let now = Set(newest).count > 1 ? newest.min() : newest.first.map { stats == nil ? $0 &- 1 : $0 }
+        let now: Int? =
+            if Set(newest).count > 1 {
+                newest.min()
+            } else {
+                newest.first.map { stats == nil ? $0 &- 1 : $0 }
+            }
         counters = KeptCounters(figures: found.mapValues { $0.drop { $0.timestamp > now ?? .max }.map(\.sample) })
     }
 }

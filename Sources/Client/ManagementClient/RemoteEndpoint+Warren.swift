@@ -14,17 +14,17 @@ extension RemoteEndpoint: FaultInjecting, TimelineRecording {
     /// - Throws: `forbidden` without the tag administrator.
     package func inject(_ fault: Fault) async throws(EndpointError) {
         try await send(
-            Transport.Request(
+            HTTPTransport.Request(
                 method: .POST, path: Self.faultsPath, resource: fault.description, doing: "carrying out",
-                tagNeeded: "administrator", body: try Transport.encode(fault)))
+                tagNeeded: "administrator", body: try HTTPTransport.encode(fault)))
     }
 
     /// Chooses the queues whose confirms are recorded.
     package func watch(_ queues: [QueueID]) async throws(EndpointError) {
         try await send(
-            Transport.Request(
+            HTTPTransport.Request(
                 method: .PUT, path: "/api/warren/watch", resource: "the watch", doing: "changing",
-                body: try Transport.encode(queues)))
+                body: try HTTPTransport.encode(queues)))
     }
 
     /// - Throws: `forbidden` without the tag monitoring.
@@ -35,12 +35,13 @@ extension RemoteEndpoint: FaultInjecting, TimelineRecording {
     /// Why a Warren refuses a path; nil if the Warren answers.
     private func refusal(of path: String) async throws(EndpointError) -> EndpointError? {
         do throws(EndpointError) {
-            _ = try await perform(Transport.Request(method: .GET, path: path, resource: "its capabilities"))
+            _ = try await perform(HTTPTransport.Request(method: .GET, path: path, resource: "its capabilities"))
             return nil
         } catch {
             switch error {
             case .unreachable, .noManagement, .timedOut, .unauthorized, .cancelled, .throttled: throw error
-            case .notFound, .refused, .notBegun, .forbidden, .server, .malformed, .notRecorded: return error
+            case .notFound, .refused, .noUsableListener, .notBegun, .forbidden, .server, .malformed, .notRecorded:
+                return error
             }
         }
     }

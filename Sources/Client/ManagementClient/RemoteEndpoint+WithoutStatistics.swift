@@ -2,8 +2,9 @@ import NIOHTTP1
 import Synchronization
 package import WarrenManagementModel
 
-/// What RabbitMQ still tells with `management.disable_stats` or `management_agent.disable_metrics_collector`. Its usual
-/// answers then lack the counts of queues and the alarms of nodes, and without the collector it lists no connection.
+/// What RabbitMQ still reports with `management.disable_stats` or `management_agent.disable_metrics_collector`. Its
+/// usual answers then lack the counts of queues and the alarms of nodes, and without the collector it lists no
+/// connection.
 extension RemoteEndpoint {
     /// The policies of the listed queues are read again after this time.
     private static let settingsLifetime: Duration = .seconds(30)
@@ -47,7 +48,7 @@ extension RemoteEndpoint {
         }
     }
 
-    /// Whether the last overview said so.
+    /// Whether the last overview reported that statistics are disabled.
     var areStatisticsOff: Bool { recent.withLock { $0.overview?.statisticsDisabled == true } }
 
     /// Adds the counts to a queue that was read by itself.
@@ -108,11 +109,11 @@ extension RemoteEndpoint {
 
     /// Nil if the broker has no such check, or if it fails and names no alarm.
     private func alarms() async throws(EndpointError) -> [AlarmCheck.Alarm]? {
-        var request = Transport.Request(
+        var request = HTTPTransport.Request(
             method: .GET, path: "/api/health/checks/alarms", resource: "the alarms", tagNeeded: "management")
         request.answeringStatus = 503
         do throws(EndpointError) {
-            let check: AlarmCheck = try Transport.decode(try await perform(request), what: request.resource)
+            let check: AlarmCheck = try HTTPTransport.decode(try await perform(request), what: request.resource)
             return check.status == "ok" ? [] : check.alarms
         } catch .notFound {
             return nil

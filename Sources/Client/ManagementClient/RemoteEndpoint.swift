@@ -19,14 +19,14 @@ package final class RemoteEndpoint: Inspecting, Administering {
     /// Returns why no request may be sent now, such as a tunnel that is down; nil if there is no such reason.
     package typealias Obstacle = @Sendable () -> String?
 
-    /// Where it is, without userinfo.
+    /// The URL of the API, without user and password.
     package let address: String
-    let transport: Transport
+    let transport: HTTPTransport
     let scraper: MetricsScraper
     let links: NodeLinks
     let recent = Mutex(Recent())
     let known = Mutex<EndpointCapabilities?>(nil)
-    /// Those of the nodes that ran at the last list.
+    /// The versions of the nodes that were running when the nodes were last listed.
     private let releases = Mutex<Set<String>?>(nil)
     private let replies = ReplyCache()
     /// Whether a proxy decodes `%2F` in paths; nil until a request needs to know.
@@ -37,7 +37,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
     /// The fields that the broker failed to sort queues by, and when.
     let failedSorts = Mutex<[QueueSortField: ContinuousClock.Instant]>([:])
 
-    /// An endpoint; nothing is sent yet.
+    /// Creates an endpoint. Nothing is sent yet.
     ///
     /// - Throws: ``ConfigurationError/insecure(address:)`` for plain http beyond loopback unless `allowInsecure`,
     ///   ``ConfigurationError/unreadable(file:)`` for a file of `tls`, and ``ConfigurationError/proxy(_:)``.
@@ -54,12 +54,13 @@ package final class RemoteEndpoint: Inspecting, Administering {
         let tls = try tls.configuration()
         let proxy: ProxyServer?
         do { proxy = try proxies.proxy(for: url.hostName, isEncrypted: url.isEncrypted) } catch { throw .proxy(error) }
-        transport = Transport(url, credentials: credentials, limits: limits, tls: tls, proxy: proxy, obstacle: obstacle)
+        transport = HTTPTransport(
+            url, credentials: credentials, limits: limits, tls: tls, proxy: proxy, obstacle: obstacle)
         scraper = MetricsScraper(metrics, management: url, tls: tls, proxies: proxies, obstacle: obstacle)
         links = NodeLinks(url, credentials: credentials, tls: tls, proxy: proxy, proxies: proxies, obstacle: obstacle)
     }
 
-    /// The proxy that the requests take; nil if they take none.
+    /// The proxy that requests go through; nil for direct connections.
     package var proxy: ProxyServer? { transport.proxy }
 
     package var obstacle: Obstacle { transport.obstacle }
@@ -71,8 +72,10 @@ package final class RemoteEndpoint: Inspecting, Administering {
         transport.shutdown()
     }
 
-    /// What it is and what it can do: asked once, and again after the connection was lost or the
-    /// releases of the nodes have changed.
+    /// The broker's product and features. The result is cached until the connection is lost or the versions of the
+    /// nodes change.
+    ///
+    /// - Throws: `noManagement` if the server is not a management API, `unauthorized` if it rejects the login.
     package func capabilities() async throws(EndpointError) -> EndpointCapabilities {
         if let capabilities = known.withLock({ $0 }) { return capabilities }
         var capabilities = try await probe(EndpointCapabilities(remote: try await firstOverview()))
@@ -111,7 +114,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
         }
     }
 
-    /// The broker at a glance.
+    /// `GET /api/overview`. If the broker's statistics are failing, the overview comes without them.
     package func overview() async throws(EndpointError) -> Overview {
         var overview: Overview = try await reading(.overview) { withStatistics throws(EndpointError) in
             try await get(
@@ -124,8 +127,8 @@ package final class RemoteEndpoint: Inspecting, Administering {
         return overview
     }
 
-    /// The overview of the first of several endpoints that answers, such as the nodes of a cluster, and the place of that
-    /// endpoint.
+    /// The overview of the first of several endpoints that answers, such as the nodes of a cluster, and the index of
+    /// that endpoint.
     package static func firstOverview(
         of endpoints: [RemoteEndpoint]
     ) async throws(EndpointError) -> (place: Int, overview: Overview) {
@@ -134,7 +137,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
             do throws(EndpointError) {
                 return (place, try await endpoint.overview())
             } catch .timedOut(let address, _) {
-                // `timedOut` means that a change may have been made. This was only a question.
+                // `timedOut` means that a change may have been made. This request only reads.
                 failure = .unreachable(address, reason: "no answer in time")
             } catch let error where error.isUnanswered {
                 failure = error
@@ -152,8 +155,9 @@ package final class RemoteEndpoint: Inspecting, Administering {
         if areStatisticsOff || areFailing(.nodes) { try await addAlarms(to: &nodes) }
         recent.withLock { $0.downNodes = nodes.filter { $0.running == false }.map(\.name) }
         let listed = Set(nodes.compactMap(\.version))
-        if !listed.isEmpty, releases.withLock({ exchange(&$0, with: listed) }).map({ $0 != listed }) == true {
-            known.withLock { $0 = nil }
+        if !listed.isEmpty {
+            let previous = releases.withLock { exchange(&$0, with: listed) }
+            if let previous, previous != listed { known.withLock { $0 = nil } }
         }
         return nodes.sorted { $0.name < $1.name }
     }
@@ -174,10 +178,10 @@ package final class RemoteEndpoint: Inspecting, Administering {
         vhost: String, name: String, settings: QueueSettings
     ) async throws(EndpointError) {
         try await send(
-            Transport.Request(
+            HTTPTransport.Request(
                 method: .PUT, path: Self.path("queues", QueueID(vhost: vhost, name: name)),
                 resource: Self.title("queue", QueueID(vhost: vhost, name: name)), doing: "declaring",
-                body: try Transport.encode(DeclareQueueBody(settings))))
+                body: try HTTPTransport.encode(DeclareQueueBody(settings))))
     }
 
     /// - Throws: `refused` if `ifEmpty` finds messages or `ifUnused` finds consumers.
@@ -187,7 +191,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
         let conditions = [ifEmpty ? "if-empty=true" : nil, ifUnused ? "if-unused=true" : nil].compactMap { $0 }
         let query = conditions.isEmpty ? "" : "?" + conditions.joined(separator: "&")
         try await send(
-            Transport.Request(
+            HTTPTransport.Request(
                 method: .DELETE, path: Self.path("queues", QueueID(vhost: vhost, name: name)) + query,
                 resource: Self.title("queue", QueueID(vhost: vhost, name: name)), doing: "deleting"))
     }
@@ -196,7 +200,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
     /// - Throws: `notFound` if the queue does not exist.
     package func purgeQueue(vhost: String, name: String) async throws(EndpointError) -> Int? {
         try await send(
-            Transport.Request(
+            HTTPTransport.Request(
                 method: .DELETE, path: Self.path("queues", QueueID(vhost: vhost, name: name)) + "/contents",
                 resource: Self.title("queue", QueueID(vhost: vhost, name: name)), doing: "purging"))
         return nil
@@ -210,8 +214,8 @@ package final class RemoteEndpoint: Inspecting, Administering {
     func get<Value: Decodable & Sendable>(
         _ path: String, _ resource: String, tag: String
     ) async throws(EndpointError) -> Value {
-        let request = Transport.Request(method: .GET, path: path, resource: resource, tagNeeded: tag)
-        return try Transport.decode(try await perform(request), what: resource)
+        let request = HTTPTransport.Request(method: .GET, path: path, resource: resource, tagNeeded: tag)
+        return try HTTPTransport.decode(try await perform(request), what: resource)
     }
 
     /// Like ``get(_:_:tag:)``, for a list that is polled: only the objects that have changed are decoded.
@@ -219,7 +223,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
         _ path: String, _ resource: String, tag: String, lifetime: Duration = ReplyCache.lifetime,
         convert: (Sent) -> Item
     ) async throws(EndpointError) -> RemoteList<Item> {
-        let request = Transport.Request(method: .GET, path: path, resource: resource, tagNeeded: tag)
+        let request = HTTPTransport.Request(method: .GET, path: path, resource: resource, tagNeeded: tag)
         return try replies.list(in: try await perform(request).body, for: request, lifetime: lifetime, convert: convert)
     }
 
@@ -229,11 +233,11 @@ package final class RemoteEndpoint: Inspecting, Administering {
         try await getList(path, resource, tag: tag, lifetime: lifetime) { (item: Item) in item }
     }
 
-    func send(_ request: Transport.Request) async throws(EndpointError) {
+    func send(_ request: HTTPTransport.Request) async throws(EndpointError) {
         _ = try await perform(request)
     }
 
-    func perform(_ request: Transport.Request) async throws(EndpointError) -> Transport.Reply {
+    func perform(_ request: HTTPTransport.Request) async throws(EndpointError) -> HTTPTransport.Reply {
         if let problem = try await addressingProblem(of: request) {
             throw .notBegun(
                 [request.doing ?? "the request for", request.resource].joined(separator: " "), reason: problem)
@@ -249,7 +253,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
     }
 
     /// Why the broker would apply a request to another object than its path names; nil if it would not.
-    private func addressingProblem(of request: Transport.Request) async throws(EndpointError) -> String? {
+    private func addressingProblem(of request: HTTPTransport.Request) async throws(EndpointError) -> String? {
         if let problem = request.namingProblem { return problem }
         guard request.path.prefix(while: { $0 != "?" }).contains("%2F"), try await hasDecodingProxy() else {
             return nil
@@ -261,14 +265,14 @@ package final class RemoteEndpoint: Inspecting, Administering {
     /// Requests a path that exists only if its `%2F` has been decoded on the way.
     private func hasDecodingProxy() async throws(EndpointError) -> Bool {
         if let known = decodesSlashes.withLock({ $0 }) { return known }
-        let request = Transport.Request(method: .GET, path: "/api%2Fwhoami", resource: "the user")
+        let request = HTTPTransport.Request(method: .GET, path: "/api%2Fwhoami", resource: "the user")
         var isDecoded = true
         do throws(EndpointError) {
-            _ = try Transport.decode(try await transport.perform(request), what: request.resource) as EndpointUser
+            _ = try HTTPTransport.decode(try await transport.perform(request), what: request.resource) as EndpointUser
         } catch {
             switch error {
             case .notFound, .refused, .forbidden, .malformed, .server(..<502, _): isDecoded = false
-            // Either the login or this path is refused. The caller's own request will tell which.
+            // Either the login or this path is refused. The caller's own request will show which.
             case .unauthorized: return false
             default: throw error
             }
@@ -278,7 +282,7 @@ package final class RemoteEndpoint: Inspecting, Administering {
     }
 }
 
-extension Transport.Request {
+extension HTTPTransport.Request {
     /// Why a name in the path cannot be addressed at any broker; nil if all can.
     fileprivate var namingProblem: String? {
         let names = path.prefix { $0 != "?" }.split(separator: "/", omittingEmptySubsequences: false).dropFirst()

@@ -22,7 +22,7 @@ final class ReplyCache: Sendable {
 
     /// - Parameter convert: Makes the item to keep from one as the broker has sent it.
     func list<Sent: Decodable & Sendable, Item>(
-        in body: ByteBuffer, for request: Transport.Request, lifetime: Duration, convert: (Sent) -> Item
+        in body: ByteBuffer, for request: HTTPTransport.Request, lifetime: Duration, convert: (Sent) -> Item
     ) throws(EndpointError) -> RemoteList<Item> {
         let last = entries.withLock { $0[request.path] }
         let lastList = last?.list as? RemoteList<Item>
@@ -38,14 +38,14 @@ final class ReplyCache: Sendable {
         let lastItems = lastList?.items ?? []
         let lastPlaces = Dictionary(zip(last?.itemHashes ?? [], lastItems.indices)) { first, _ in first }
         let unchanged = zip(ranges, hashes).filter { lastPlaces[$0.1] != nil }.map(\.0)
-        let changed: RemoteList<Sent?> = try Transport.decode(
+        let changed: RemoteList<Sent?> = try HTTPTransport.decode(
             Self.replacingWithNull(unchanged, in: body), what: request.resource)
         let items = zip(changed.items, hashes).compactMap { sent, hash in
             sent.map(convert) ?? lastPlaces[hash].map { lastItems[$0] }
         }
         guard items.count == hashes.count, items.count == changed.items.count else {
             // The reply is not a plain list of objects.
-            let whole: RemoteList<Sent> = try Transport.decode(body, what: request.resource)
+            let whole: RemoteList<Sent> = try HTTPTransport.decode(body, what: request.resource)
             return whole.replacingItems(by: whole.items.map(convert))
         }
         let list = changed.replacingItems(by: items)

@@ -40,7 +40,8 @@ package struct ShovelMover: MessageMoving {
         // The same name at every endpoint, so that there are never two shovels.
         let name = "warren.move.\(UInt32.random(in: .min ... .max))"
         var failure = EndpointError.unreachable("the broker", reason: "no address is known")
-        // Skips endpoints that do not answer: after a timeout below it would be unknown whether a shovel runs.
+        // Skip endpoints that do not answer. If creating the shovel timed out, it would be unknown whether it is
+        // running.
         let (first, _) = try await RemoteEndpoint.firstOverview(of: endpoints)
         for endpoint in endpoints[first...] {
             do throws(EndpointError) {
@@ -65,9 +66,9 @@ extension RemoteEndpoint {
         let path = Self.path("parameters/shovel", id)
         do throws(EndpointError) {
             try await sendAnyway(
-                Transport.Request(
+                HTTPTransport.Request(
                     method: .PUT, path: path, resource: "a shovel", doing: "starting", tagNeeded: "policymaker",
-                    body: try Transport.encode(ShovelBody(order, to: target, ready: before))))
+                    body: try HTTPTransport.encode(ShovelBody(order, to: target, ready: before))))
         } catch .refused(_, let reason) where reason.contains("component shovel not found") {
             throw .notBegun("the move", reason: "the broker has no shovel plugin (rabbitmq_shovel)")
         }
@@ -119,7 +120,7 @@ extension RemoteEndpoint {
 
     private func exists(_ path: String) async throws(EndpointError) -> Bool {
         do throws(EndpointError) {
-            try await send(Transport.Request(method: .GET, path: path, resource: "the shovel"))
+            try await send(HTTPTransport.Request(method: .GET, path: path, resource: "the shovel"))
             return true
         } catch .notFound {
             return false
@@ -129,7 +130,7 @@ extension RemoteEndpoint {
     private func remove(_ path: String) async throws(EndpointError) {
         do throws(EndpointError) {
             try await sendAnyway(
-                Transport.Request(method: .DELETE, path: path, resource: "the shovel", doing: "stopping"))
+                HTTPTransport.Request(method: .DELETE, path: path, resource: "the shovel", doing: "stopping"))
         } catch .notFound {
             // The shovel has finished and deleted itself.
         }
@@ -137,7 +138,7 @@ extension RemoteEndpoint {
 
     /// Sends a request and waits for its reply even if the calling task is cancelled. Otherwise a shovel that was just
     /// started, or that should be deleted, might go on unnoticed.
-    private func sendAnyway(_ request: Transport.Request) async throws(EndpointError) {
+    private func sendAnyway(_ request: HTTPTransport.Request) async throws(EndpointError) {
         let failure = await Task { () async -> EndpointError? in
             do throws(EndpointError) {
                 try await send(request)

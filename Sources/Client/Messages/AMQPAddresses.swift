@@ -7,12 +7,12 @@ package import WarrenProxy
 package struct AMQPAddresses: Sendable {
     package typealias Management = (endpoint: RemoteEndpoint, url: EndpointURL, credentials: Credentials)
 
-    /// From `--amqp` or the context; empty asks the broker.
+    /// The addresses from `--amqp` or the context. If there are none, the broker is asked for its listeners.
     package let named: [AMQPURI]
     private let places: [Management]
     /// Whether a password may go unencrypted to another machine.
     private let allowsInsecure: Bool
-    /// The files for the management API, which serve for AMQP too.
+    /// The TLS files of the management API, which are used for AMQP too.
     private let tls: ClientTLSFiles
     private let proxies: ProxyRules
 
@@ -38,6 +38,7 @@ package struct AMQPAddresses: Sendable {
     }
 
     /// The addresses that the user gave, or else that of the first endpoint that answers.
+    /// - Throws: `noUsableListener` if the broker reports no listener that may be used, or the error of the management API.
     package func find() async throws(EndpointError) -> [AMQPURI] {
         guard named.isEmpty || places.first?.credentials.token != nil else { return named }
         let (place, overview) = try await RemoteEndpoint.firstOverview(of: places.map(\.endpoint))
@@ -49,12 +50,13 @@ package struct AMQPAddresses: Sendable {
         guard named.isEmpty else { return try await find().map { (nil, $0) } }
         var found: [(node: String?, address: AMQPURI)] = []
         for (number, place) in places.enumerated() {
+            let hasAlternative = !found.isEmpty || number < places.count - 1
             do throws(EndpointError) {
                 let overview = try await place.endpoint.overview()
                 found += try await withToken([try address(at: place, in: overview)], at: number).map {
                     (overview.node, $0)
                 }
-            } catch let error where error.isUnanswered && (!found.isEmpty || number < places.count - 1) {
+            } catch let error where error.isUnanswered && hasAlternative {
                 // This node is down, and another one may answer.
             }
         }
@@ -67,7 +69,7 @@ package struct AMQPAddresses: Sendable {
         // compares the name with the `user-id` of messages, so it must be that of the token's user.
         let user = try await places[place].endpoint.capabilities().user?.name ?? ""
         let password = try await token.value()
-        // If the source of the token fails, the old token serves until it expires.
+        // If the source of the token fails, the old token is used until it expires.
         let hooks = ConnectionHooks(obstacle: places[place].endpoint.obstacle) { try? await token.value() }
         return addresses.map { address in
             var address = address
@@ -89,7 +91,8 @@ package struct AMQPAddresses: Sendable {
 
     private func address(at place: Management, in overview: Overview) throws(EndpointError) -> AMQPURI {
         func port(_ name: String) -> Int? {
-            overview.listeners.first { $0.protocol == name && ($0.node == nil || $0.node == overview.node) }?.port
+            let ownListeners = overview.listeners.filter { $0.node == nil || $0.node == overview.node }
+            return ownListeners.first { $0.protocol == name }?.port
         }
         let plain = port("amqp")
         let encrypted = port("amqp/ssl")
@@ -107,14 +110,14 @@ package struct AMQPAddresses: Sendable {
             return uri(encrypted, .init()).using(tls)
         }
         guard let plain else {
-            throw .refused(
-                "AMQP at \(host)",
+            throw .noUsableListener(
+                host: host,
                 reason: "\(place.endpoint.address) does not report its listeners to this user; "
                     + "set amqp in that broker's context, or use --amqp")
         }
         guard isPrivate || allowsInsecure else {
-            throw .refused(
-                "AMQP at \(host)",
+            throw .noUsableListener(
+                host: host,
                 reason: "its listener is not encrypted; specify an amqps:// address with --amqp, or use --insecure")
         }
         return uri(plain, nil)
@@ -134,7 +137,7 @@ extension AMQPURI {
     ///
     /// AMQP has no proxy variable of its own. An address takes that of the `management` URL; without one, amqps counts as
     /// https and amqp as http.
-    /// - Throws: If a text is no AMQP URI, or would send the password unencrypted to another machine.
+    /// - Throws: If a text is not an AMQP URI, or would send the password unencrypted to another machine.
     package static func read(
         _ texts: [String], user: String = "guest", password: String = "guest", allowsInsecure: Bool,
         proxies: ProxyRules = .environment, management: EndpointURL? = nil

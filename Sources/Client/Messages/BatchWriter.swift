@@ -2,7 +2,8 @@ internal import Dispatch
 internal import Synchronization
 internal import WarrenMessagesModel
 
-/// Writes messages to a file away from the event loop. While one batch is written and synced, the next one gathers.
+/// Writes messages to a file without blocking the event loop. While one batch is written and synced, the next is
+/// collected.
 final class BatchWriter: Sendable {
     typealias Open = @Sendable () throws(MessageFileError) -> MessageFileWriter
 

@@ -20,7 +20,7 @@ struct BrokerProof {
         case unknown(String)
     }
 
-    /// How the names of the temporary queues and of the connections begin.
+    /// The prefix of the names of the temporary queues and of the connections.
     private static let prefix = "warren.proof."
     /// How long management may take to list a queue that was declared on another node, and a new connection.
     private static let queuePatience: Duration = .seconds(2)
@@ -42,7 +42,8 @@ struct BrokerProof {
         guard !onlyReads else { return }
         // Without a majority, a declaration hangs for a minute. Only some users may list the nodes.
         let nodes = (try? await endpoint.nodes()) ?? []
-        mayDeclare = nodes.isEmpty || nodes.count { $0.running == false } * 2 < nodes.count
+        let hasMajority = nodes.count { $0.running == false } * 2 < nodes.count
+        mayDeclare = nodes.isEmpty || hasMajority
     }
 
     /// Connects. With `isProven`, only the name of the cluster is compared.
@@ -142,20 +143,21 @@ extension Overview {
             || listeners.contains { listener in
                 guard listener.node != node, let other = listener.node.flatMap(parts) else { return false }
                 let namesNoMachine = other.machine == "localhost" || other.machine.first?.isNumber == true
-                return other.node == theirs.node && (namesNoMachine || other.machine == theirs.machine)
+                let mayBeSameMachine = namesNoMachine || other.machine == theirs.machine
+                return other.node == theirs.node && mayBeSameMachine
             }
     }
 }
 
 extension EndpointError {
-    /// The error with which work over AMQP ends; nil if another address may serve.
+    /// Converts an error that ends an operation over AMQP. Returns nil if another address is worth trying.
     init?(ending what: String, _ error: any Error) {
         switch error {
         case let error as EndpointError: self = error
         case let error as MessageFileError: self = .notBegun(what, reason: error.description)
         case let error as BrokerProof.Unproven: self = .notBegun(what, reason: error.reason)
         case ClientError.refused(let code, let text):
-            self = .refused(what, reason: code == 404 ? text : "\(code) \(text)")
+            self = .refused(what, reason: code == ReplyCode.notFound.rawValue ? text : "\(code) \(text)")
         default: return nil
         }
     }

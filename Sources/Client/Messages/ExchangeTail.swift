@@ -5,14 +5,17 @@ internal import WarrenManagementModel
 internal import WarrenMessagesModel
 
 /// Copies the messages of an exchange through a temporary queue. The queue is exclusive, so the broker deletes it with
-/// its bindings when the connection ends, also if this process is killed.
+/// its bindings when the connection ends, even if this process is killed.
 final class ExchangeTail: MessageSource {
-    /// Most bytes that wait in the queue.
+    /// The limit for the bytes that wait in the queue.
     private static let backlogBytes: Int64 = 32 << 20
-    /// The queue's length is read every second. Bindings and statistics are read at every fifth time.
-    private static let looksPerReading = 5
+    /// How often the queue's length is checked.
+    private static let checkInterval = Duration.seconds(1)
+    /// Bindings and statistics are read once in this many checks.
+    private static let checksPerReading = 5
+    /// How long closing the tail may spend on removing bindings.
     private static let unbindTime = Duration.milliseconds(500)
-    /// Bindings that share a round trip.
+    /// How many bindings are removed in one round trip.
     private static let unbindBatch = 16
 
     private let order: TailOrder
@@ -62,7 +65,7 @@ final class ExchangeTail: MessageSource {
 
     var tail: TailStatus? { status.withLock { $0 } }
 
-    /// The prefetch is the rate, and each message keeps its place in it for a second.
+    /// The prefetch count equals the rate per second, so acknowledging each message after a second enforces that rate.
     func dequeue(atMost count: Int) throws(EndpointError) -> [ReadMessage] {
         try inbox.dequeue(atMost: count, acknowledgeAfter: .seconds(1))
     }
@@ -95,8 +98,8 @@ final class ExchangeTail: MessageSource {
     }
 
     /// RabbitMQ 4.3 nacks the publishes on their way to an exclusive queue that ends with its connection, although the
-    /// other queues have them. Deleting the queue makes that rare, and unbinding it first avoids it. But a thousand
-    /// bindings would take longer than a console waits at its end.
+    /// other queues have them. Deleting the queue makes that rare, and unbinding it first avoids it. Unbinding has a
+    /// time limit, because a thousand bindings would take longer than the console waits when it quits.
     private func deleteQueue(on channel: ClientChannel) async throws(ClientError) {
         let deadline = ContinuousClock.now + Self.unbindTime
         var left = ArraySlice(status.withLock { $0.plan.bindings })
@@ -112,22 +115,23 @@ final class ExchangeTail: MessageSource {
     /// Follows the exchange's bindings and counts what is dropped. If the bindings cannot be read, the tail ends: the
     /// copy of a binding that was removed would hide unroutable messages.
     private func watch(_ endpoint: any Inspecting) async {
-        var look = 0
-        var left = 0
+        var checks = 0
+        // How many messages have left the queue, whether they were delivered or dropped.
+        var departed = 0
         do {
             while true {
-                try await Task.sleep(for: .seconds(1))
-                // Counted a look later, so that messages on their way here are not taken for dropped.
-                let dropped = left - inbox.received
+                try await Task.sleep(for: Self.checkInterval)
+                // This uses the previous check's count, so that messages still in transit are not counted as dropped.
+                let dropped = departed - inbox.received
                 status.withLock { $0.skipped = max($0.skipped, dropped) }
-                look += 1
+                checks += 1
                 var published: Int?
-                if look.isMultiple(of: Self.looksPerReading) {
+                if checks.isMultiple(of: Self.checksPerReading) {
                     try await bind(try await TailPlan.read(order, at: endpoint))
                     published = try await inspectQueue(at: endpoint)
                 }
                 let waiting = try await measureQueue()
-                if let published { left = max(0, published) - waiting }
+                if let published { departed = max(0, published) - waiting }
             }
         } catch EndpointError.notBegun(_, let reason) {
             inbox.fail(reason)

@@ -15,6 +15,8 @@ final class FileSearch: MessageSource {
 
     /// The search pauses while the messages that wait have this many bytes.
     private static let maxWeight = 1 << 20
+    /// How long the search sleeps before it checks again whether messages were taken.
+    private static let pauseSeconds = 0.05
 
     private let contents = Mutex(Contents())
 
@@ -45,7 +47,7 @@ final class FileSearch: MessageSource {
                 contents.weight += message.weight
             }
             while contents.withLock({ $0.weight > Self.maxWeight && !$0.isClosed }) {
-                Thread.sleep(forTimeInterval: 0.05)
+                Thread.sleep(forTimeInterval: Self.pauseSeconds)
             }
         }
         contents.withLock { $0.status.isDone = true }
@@ -62,7 +64,7 @@ final class FileSearch: MessageSource {
     func dequeue(atMost count: Int) throws(EndpointError) -> [ReadMessage] {
         try contents.withLock { contents throws(EndpointError) in
             if contents.found.isEmpty, let failure = contents.failure {
-                throw .unreachable("the file", reason: failure)
+                throw .unreachable("the file", reason: .other(failure))
             }
             let messages = Array(contents.found.prefix(count))
             contents.found.removeFirst(messages.count)

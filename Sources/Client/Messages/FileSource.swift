@@ -7,12 +7,15 @@ internal import WarrenMessagesModel
 
 /// The messages of a file, for a restore.
 ///
-/// A note says up to which line all are confirmed, so that the same restore goes on there, also after a kill. The note is
-/// of one state of one file, one target and one selection: any other restore begins at the first line.
+/// A progress note records the line up to which all messages are confirmed. If the same restore is started again, it
+/// continues there, even if the process was killed. A note applies to one version of the file, one target and one
+/// selection. Any other restore starts at the first line.
 final class FileSource: MoveSource, @unchecked Sendable {
-    /// After so many lines the event loop sends their messages, so that the broker works while the next ones are read.
+    /// After this many lines the event loop gets to send their messages, so that the broker works while the next ones
+    /// are read.
     private static let linesPerTurn = 50
 
+    private let loop: any EventLoop
     private let order: MoveOrder
     private let file: RestoreFile
     private let reader: MessageFileReader
@@ -22,7 +25,7 @@ final class FileSource: MoveSource, @unchecked Sendable {
     private let firstLine: Int
     /// The lines that were supplied and are not settled. A message's tag is its line.
     private var open = CircularBuffer<Int>()
-    /// The lines behind an open one that are confirmed.
+    /// The lines that are confirmed although an earlier line is still open.
     private var ahead: [Int] = []
     /// The last line that was supplied.
     private var lastLine: Int
@@ -34,11 +37,13 @@ final class FileSource: MoveSource, @unchecked Sendable {
     /// The lines that earlier restores have published, and those that this one has.
     private let skipped: IndexSet
     private var restored = IndexSet()
-    /// The line at which its marker was last written.
+    /// The line at which the marker of the taken file was last written.
     private var markedLine = 0
 
-    /// `target` names the broker.
-    init(_ file: RestoreFile, _ order: MoveOrder, target: String) throws(MessageFileError) {
+    /// `target` is the address of the broker. After the initializer, the source may be used only on `loop`.
+    /// - Throws: If the file cannot be read, the note cannot be written, or the same restore is already running.
+    init(_ file: RestoreFile, _ order: MoveOrder, target: String, on loop: any EventLoop) throws(MessageFileError) {
+        self.loop = loop
         self.order = order
         self.file = file
         reader = try MessageFileReader(path: file.path)
@@ -61,13 +66,18 @@ final class FileSource: MoveSource, @unchecked Sendable {
 
     deinit { close(note) }
 
-    var isExhausted: Bool { isAtEnd || damage != nil }
+    var isExhausted: Bool {
+        loop.preconditionInEventLoop()
+        return isAtEnd || damage != nil
+    }
 
     /// The first line that is not settled.
     private var nextLine: Int { open.first ?? lastLine + 1 }
 
     func supply(_ run: MoveRun) {
-        // Before the window moves on, so that a kill doubles no more than a window.
+        loop.preconditionInEventLoop()
+        // Note the progress before supplying more, so that killing the process duplicates at most one window of
+        // messages.
         if let problem = noteProgress() { return run.end(because: problem) }
         for _ in 0..<Self.linesPerTurn {
             guard run.takesMore, !isExhausted else { return }
@@ -79,6 +89,7 @@ final class FileSource: MoveSource, @unchecked Sendable {
     /// Returns why the note could not be written.
     private func noteProgress() -> String? {
         guard notedLine != nextLine else { return nil }
+        // Twelve digits with leading zeros, so that each note overwrites the previous one completely.
         let digits = Array(String(1_000_000_000_000 + nextLine).utf8.dropFirst())
         guard pwrite(note, digits, digits.count, 0) == digits.count else {
             return MessageFileError(cannot: "write", notePath).description
@@ -120,6 +131,7 @@ final class FileSource: MoveSource, @unchecked Sendable {
     }
 
     func acknowledge(_ tag: UInt64, multiple: Bool) {
+        loop.preconditionInEventLoop()
         while multiple, let first = open.first, first <= tag {
             open.removeFirst()
             restored.insert(first)
@@ -131,6 +143,7 @@ final class FileSource: MoveSource, @unchecked Sendable {
     }
 
     func passOver(_ tag: UInt64) {
+        loop.preconditionInEventLoop()
         if open.last == Int(tag) {
             open.removeLast()
         } else if let place = open.firstIndex(of: Int(tag)) {
@@ -139,8 +152,10 @@ final class FileSource: MoveSource, @unchecked Sendable {
     }
 
     func finish(_ tally: inout MoveTally) {
+        loop.preconditionInEventLoop()
         let noteProblem = noteProgress() ?? saveMarker()
-        (tally.firstLine, tally.problem) = (firstLine, tally.problem ?? damage ?? noteProblem)
+        tally.firstLine = firstLine
+        tally.problem = tally.problem ?? damage ?? noteProblem
         if isAtEnd, open.isEmpty { unlink(notePath) }
         if !isExhausted || !open.isEmpty { tally.nextLine = nextLine }
         // The next restore publishes these again.

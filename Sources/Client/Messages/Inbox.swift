@@ -23,8 +23,11 @@ final class Inbox: Sendable {
 
     /// Large bodies delay the acknowledgements, so that they cannot fill the network.
     private static let bytesPerSecond = 8 << 20
-    /// The prefetch is no hard limit: RabbitMQ 3.10 delivers a stream's chunk whole.
+    /// The most bytes that may wait. The prefetch count is not a hard limit: RabbitMQ 3.10 delivers a stream's chunk
+    /// whole.
     private static let maxWeight = 128 << 20
+    /// Caps the size that a message counts with, so that a wrong size in its header cannot overflow the sum.
+    private static let maxCountedBytes = 1 << 30
     private static let cleanUpTime = Duration.seconds(2)
 
     let channel: ClientChannel
@@ -72,16 +75,16 @@ final class Inbox: Sendable {
     /// Ends the reading and closes the connection; the first reason counts.
     func fail(_ reason: String) { _ = end(with: .ended(reason)) }
 
-    /// See ``MessageSource/dequeue(atMost:)``. Each message keeps its place in the prefetch for `hold`.
+    /// See ``MessageSource/dequeue(atMost:)``. Each message is acknowledged no sooner than `hold` after it is taken.
     func dequeue(atMost count: Int, acknowledgeAfter hold: Duration) throws(EndpointError) -> [ReadMessage] {
         try contents.withLock { contents throws(EndpointError) in
-            // A caller without room must learn of the end too.
+            // A caller that asks for no messages must also learn that the reading has ended.
             if contents.waiting.isEmpty || count == 0, let failure = contents.failure { throw failure }
             let taken = contents.waiting.prefix(max(0, count))
             guard let last = taken.last?.tag else { return [] }
             contents.waiting.removeFirst(taken.count)
             contents.weight -= taken.reduce(0) { $0 + $1.message.weight }
-            let bytes = taken.reduce(0) { $0 + min($1.message.size, 1 << 30) }
+            let bytes = taken.reduce(0) { $0 + min($1.message.size, Self.maxCountedBytes) }
             let now = ContinuousClock.now
             let sent = max(now, contents.dueAt - hold) + .seconds(1) * bytes / Self.bytesPerSecond
             contents.dueAt = sent + hold
@@ -123,5 +126,5 @@ final class Inbox: Sendable {
 }
 
 extension EndpointError {
-    fileprivate static func ended(_ reason: String) -> EndpointError { .unreachable("AMQP", reason: reason) }
+    fileprivate static func ended(_ reason: String) -> EndpointError { .unreachable("AMQP", reason: .other(reason)) }
 }

@@ -8,7 +8,10 @@ package import WarrenMessagesModel
 extension MessageMover: QueueLocking {
     /// How long the broker may take to notice that the last holder of a lock has ended.
     private static let lockPatience: Duration = .seconds(5)
+    private static let lockRetryInterval: Duration = .milliseconds(250)
 
+    /// Takes a lock by declaring an exclusive queue with this name. The lock lasts as long as its connection.
+    /// - Throws: `notBegun` if another process holds the lock, or the error that prevented the connection.
     package func lock(_ id: QueueID, at endpoint: any Inspecting) async throws(EndpointError) -> any QueueLock {
         var connection: ClientConnection?
         do {
@@ -34,7 +37,7 @@ extension MessageMover: QueueLocking {
             } catch {
                 guard case .refused(ReplyCode.resourceLocked.rawValue, _) = error else { throw error }
             }
-            try await Task.sleep(for: .milliseconds(250))
+            try await Task.sleep(for: lockRetryInterval)
         }
         throw EndpointError.notBegun("the conversion", reason: "another process is converting this queue")
     }

@@ -26,7 +26,7 @@ extension MessageMover: MessageReading {
                 throw .notBegun("reading", reason: error.description)
             }
         case .stream(let id, let start):
-            // Any other queue would ignore the offset, and delete the messages that are acknowledged.
+            // Any other type of queue would ignore the offset, and delete the messages that are acknowledged.
             guard try await endpoint.queue(vhost: id.vhost, name: id.name).type == .stream else {
                 throw .notBegun("reading", reason: "\(id.name) is not a stream")
             }
@@ -44,7 +44,7 @@ extension MessageMover: MessageReading {
         if let problem = object.name.amqpProblem { throw .notBegun(what, reason: problem) }
         let found: [AMQPURI]
         do { found = try await addresses() } catch {
-            throw error.isOfAddress ? .notBegun(what, reason: error.message) : error
+            throw error.isAMQPUnavailable ? .notBegun(what, reason: error.message) : error
         }
         // A read-only console reads streams too.
         let proof = await BrokerProof(origin, at: endpoint, onlyReads: isStream)

@@ -15,11 +15,12 @@ package final class MessageMover: MessageMoving {
     /// Returns the broker's AMQP addresses. Called for each move, because nodes come and go.
     package typealias Addresses = @Sendable () async throws(EndpointError) -> [AMQPURI]
 
-    /// Where the addresses come from. An address that is shown to reach another broker than management is never used.
+    /// Where the addresses come from. An address is never used if it turns out to reach a different broker than the
+    /// management API.
     package enum Origin: Sendable {
         /// The broker's list of listeners: an address is used only if it is proven to reach that broker.
         case listeners
-        /// The user: an address is also used where no proof is possible.
+        /// The user: an address is used even if no proof is possible.
         case user
         /// The broker in this process: its addresses need no proof.
         case thisProcess
@@ -40,7 +41,7 @@ package final class MessageMover: MessageMoving {
     }
 
     /// The addresses for another AMQP client, such as a drill, each with this vhost or else with its own. An address
-    /// that the user has named may be down now, and serve later.
+    /// that the user has named is returned even if it is down now, because it may work later.
     ///
     /// - Throws: If an address reaches another broker than `endpoint`, or may do so.
     package func provenAddresses(
@@ -77,8 +78,9 @@ package final class MessageMover: MessageMoving {
         }
     }
 
-    /// Moves messages; see ``MessageMoving``. Listed messages can only be copied: their reader holds them.
-    /// - Throws: Where no address answers, or where the broker refuses to begin.
+    /// Moves messages; see ``MessageMoving``. Listed messages can only be copied here. Only the reader that holds them
+    /// can remove them.
+    /// - Throws: If no address answers, or if the broker refuses to begin.
     package func move(
         _ order: MoveOrder, at endpoint: any Inspecting, report: @escaping @Sendable (MoveTally) -> Void
     ) async throws(EndpointError) -> MoveTally {
@@ -88,7 +90,9 @@ package final class MessageMover: MessageMoving {
         do throws(EndpointError) {
             return try await run(.read(order, at: endpoint), at: endpoint, hold: nil, to: nil, report: report)
         } catch let failure {
-            guard let fallback, order.source == .queue, order.publishes, failure.isOfAddress else { throw failure }
+            guard let fallback, order.source == .queue, order.publishes, failure.isAMQPUnavailable else {
+                throw failure
+            }
             do throws(EndpointError) {
                 return try await fallback.move(order, at: endpoint, report: report)
             } catch .notBegun(let what, let reason) {
@@ -97,7 +101,7 @@ package final class MessageMover: MessageMoving {
         }
     }
 
-    /// Carries out a plan that was just read, with the same promises. `destination` must be that of the plan.
+    /// Carries out a plan that was just read, with the same guarantees. `destination` must be that of the plan.
     package func move(
         _ plan: MovePlan, at endpoint: any Inspecting, to destination: Destination?,
         report: @escaping @Sendable (MoveTally) -> Void
@@ -122,7 +126,8 @@ package final class MessageMover: MessageMoving {
         }
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         let own = Destination(self, at: endpoint, vhost: order.from.vhost)
-        var (consuming, publishing): (MoveRun.End?, MoveRun.End?)
+        var consuming: MoveRun.End?
+        var publishing: MoveRun.End?
         let result: Result<MoveTally, EndpointError>
         do {
             if order.source == .queue { consuming = try await Self.connect(to: own, on: loop) }
@@ -158,10 +163,9 @@ package final class MessageMover: MessageMoving {
 
 extension EndpointError {
     /// Whether AMQP cannot be used here: no address answers, or none may be used.
-    var isOfAddress: Bool {
+    var isAMQPUnavailable: Bool {
         switch self {
-        case .unreachable: true
-        case .refused(let resource, _): resource.hasPrefix("AMQP at ")
+        case .unreachable, .noUsableListener: true
         default: false
         }
     }

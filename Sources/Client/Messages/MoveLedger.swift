@@ -4,24 +4,24 @@ internal import WarrenMessagesModel
 
 /// Tracks each message of a move and decides when to acknowledge it, without sockets or clocks.
 ///
-/// A message is published first, and acknowledged in its queue only after its new place has confirmed it. So it is
-/// always in at least one of the two places.
+/// A message is published first, and acknowledged in its source queue only after the target has confirmed it. It is
+/// therefore always in at least one of the two places.
 struct MoveLedger {
     /// An acknowledgement to send to the queue that the messages came from.
     struct Acknowledgement: Hashable {
         let tag: UInt64
-        /// All up to this tag.
+        /// Whether it also acknowledges all earlier deliveries.
         let multiple: Bool
     }
 
     private enum State: Hashable {
         /// It was published, and is unanswered or confirmed.
         case taken
-        /// No queue takes it.
+        /// It was unroutable.
         case returned
-        /// The new place refused it.
+        /// The target refused it.
         case refused
-        /// It is unknown whether its new place has it.
+        /// It is unknown whether the target has it.
         case unsure
         /// It is settled, but an earlier message is not.
         case settled
@@ -38,7 +38,7 @@ struct MoveLedger {
 
     /// Published messages that are not settled in their queue, in order.
     private var published = CircularBuffer<Published>()
-    /// The first one's sequence number in confirm mode.
+    /// The publisher confirm sequence number of the first message in `published`.
     private var firstSequence: UInt64 = 1
     /// The lowest tag of the deliveries that are held until the end.
     private var firstHeld: UInt64?
@@ -56,7 +56,7 @@ struct MoveLedger {
     var unsettled: Int { published.count }
     /// The tags of the messages whose copies were confirmed; empty for a move.
     private(set) var copied: [UInt64] = []
-    /// Whether the new place refused a message.
+    /// Whether the target refused a message.
     private(set) var isRefused = false
 
     init(keeps: Bool, allowance: Int?) {
@@ -70,7 +70,8 @@ struct MoveLedger {
     /// Whether deliveries are held that must be requeued.
     var holdsAny: Bool { firstHeld != nil }
 
-    /// A delivery stays in its queue; it is held until the end. Without a reason it came after the move had enough.
+    /// Records that a delivery stays in its queue, and is held until the end of the move. `reason` is nil if it arrived
+    /// after the move had taken enough messages.
     mutating func hold(_ tag: UInt64, _ reason: StayReason?) {
         firstHeld = min(firstHeld ?? tag, tag)
         guard let reason else { return }
@@ -78,7 +79,7 @@ struct MoveLedger {
         tally.staying[reason, default: 0] += 1
     }
 
-    /// A delivery was published at its new place. The fingerprint identifies it if the broker returns it.
+    /// A delivery was published to the target. The fingerprint identifies it if the broker returns it.
     mutating func publish(_ tag: UInt64, fingerprint: Int) {
         tally.seen += 1
         unanswered += 1
@@ -86,7 +87,7 @@ struct MoveLedger {
         published.append(Published(tag: tag, fingerprint: fingerprint))
     }
 
-    /// The broker returned a message because no queue takes it; its confirm follows. Returns false if no published
+    /// The broker returned a message because it is unroutable. Its confirm follows. Returns false if no published
     /// message has this fingerprint.
     mutating func comeBack(fingerprint: Int) -> Bool {
         guard let place = published.firstIndex(where: { $0.isWaiting && $0.fingerprint == fingerprint }) else {
@@ -101,7 +102,7 @@ struct MoveLedger {
         for place in published.indices where published[place].isWaiting { stay(place, .unsure) }
     }
 
-    /// The new place confirmed or refused the message with this number, or with `multiple` all up to it. Returns the
+    /// The target confirmed or refused the message with this number, or with `multiple` all up to it. Returns the
     /// acknowledgements to send.
     mutating func answer(_ sequence: UInt64, multiple: Bool, isConfirm: Bool) -> [Acknowledgement] {
         guard sequence >= firstSequence, sequence - firstSequence < UInt64(published.count) else { return [] }
@@ -124,11 +125,12 @@ struct MoveLedger {
         taken -= 1
     }
 
-    /// The queue is told to stop delivering: acknowledgements wait until it has, so that most of them become one.
+    /// Holds back acknowledgements until the queue has stopped delivering, so that most of them can be combined into
+    /// one.
     mutating func holdAcknowledgements() { allowance = 0 }
 
     /// The queue has stopped delivering, so acknowledgements wait no longer. Returns those that had to wait, even for
-    /// messages behind unanswered ones.
+    /// messages that follow unanswered ones.
     mutating func deliveriesEnded() -> [Acknowledgement] {
         allowance = nil
         var acknowledgements = settle()

@@ -25,7 +25,8 @@ extension MoveRun {
         report: @escaping @Sendable (MoveTally) -> Void
     ) async throws -> MoveRun {
         var order = plan.order
-        var (target, broker): (any MoveTarget, Publishing?) = (NoTarget(), nil)
+        var target: any MoveTarget = NoTarget(on: loop)
+        var broker: Publishing?
         if let publishing { (target, broker) = try await prepareTarget(of: plan, at: publishing) }
         let channel = try await consuming?.connection.openChannel()
         let start = try await channel?.count(order.from.name)
@@ -43,16 +44,17 @@ extension MoveRun {
         }
         if case .file(let path) = order.target {
             target = FileTarget(
-                try MessageFileWriter(path: path, mayExist: !order.keeps), from: ConversionNames(order.from).queue)
+                try MessageFileWriter(path: path, mayExist: !order.keeps), from: ConversionNames(order.from).queue,
+                on: loop)
         }
         let safety = try SafetyCopy(plan)
         let source: any MoveSource
         if let channel, let start {
             source = QueueSource(order, on: channel, isAutoDelete: plan.source?.isAutoDelete != false, start: start)
         } else if case .file(let file) = order.source {
-            source = try FileSource(file, order, target: publishing?.endpoint.address ?? "")
+            source = try FileSource(file, order, target: publishing?.endpoint.address ?? "", on: loop)
         } else {
-            source = ListedSource(order.listed, heldBy: hold)
+            source = ListedSource(order.listed, heldBy: hold, on: loop)
         }
         return MoveRun(
             order, plan, from: source, to: target, publishing: broker, safety: safety, on: loop, report: report)
@@ -72,9 +74,10 @@ extension MoveRun {
             }
         }
         let user = end.uri.hasExternalLogin ? nil : end.uri.user
-        // The user of the management API need not be that of the AMQP address. In doubt, messages of other users stay.
-        let known = try? await end.endpoint.capabilities().user
-        let isImpersonator = known?.isImpersonator == true && known?.name == user
+        // The user of the management API need not be that of the AMQP address. If in doubt, messages of other users
+        // stay.
+        let managementUser = try? await end.endpoint.capabilities().user
+        let isImpersonator = managementUser?.isImpersonator == true && managementUser?.name == user
         return (
             BrokerTarget(channel),
             Publishing(

@@ -6,15 +6,16 @@ internal import WarrenManagementModel
 internal import WarrenMessagesModel
 internal import WarrenTopology
 
-/// One move from a source to a target: a message is acknowledged at the one only after the other has confirmed it.
+/// One move from a source to a target. A message is acknowledged at the source only after the target has confirmed it.
 ///
-/// All state belongs to one event loop, which is also that of the connections.
+/// All mutable state is confined to one event loop, which is also the loop of the connections. ``run()``, ``soon(_:)``
+/// and ``wait(until:)`` may be called from any thread. Every other entry point checks that it runs on the loop.
 final class MoveRun: @unchecked Sendable {
-    /// How long the new place may confirm nothing, unless the broker has blocked the connection.
+    /// How long to wait for the target's next confirm, unless the broker has blocked the connection.
     private static let patience: TimeAmount = .seconds(30)
     /// How long a stopped move waits for confirms.
     private static let stopPatience: TimeAmount = .seconds(5)
-    /// How long the consumers of a full queue at the target may make no room.
+    /// How long to wait for the consumers of a full target queue to make room.
     private static let roomPatience: TimeAmount = .seconds(10)
     private static let reportInterval: TimeAmount = .milliseconds(200)
 
@@ -22,7 +23,7 @@ final class MoveRun: @unchecked Sendable {
     private static let maxReadAheadBytes = 4 << 20
     private static let maxCheckedPermissions = 100_000
 
-    /// What a move must mind on the broker that it publishes to.
+    /// What a move must take into account on the broker that it publishes to.
     struct Publishing {
         /// The user of the connection; nil after a login by certificate, which may stand for any user.
         let user: String?
@@ -35,6 +36,16 @@ final class MoveRun: @unchecked Sendable {
         var cutShort: String?
     }
 
+    struct Progress {
+        let tally: MoveTally
+        /// Messages that are being moved or have been moved.
+        let taken: Int
+        /// Messages that the target has neither confirmed nor refused yet.
+        let unanswered: Int
+        /// When a message last arrived, or was confirmed or refused.
+        let heardAt: NIODeadline
+    }
+
     /// The plan's order, with the count that the source and the target allow.
     private let order: MoveOrder
     private var router: MoveRouter
@@ -45,12 +56,12 @@ final class MoveRun: @unchecked Sendable {
     private let target: any MoveTarget
     private let loop: any EventLoop
     private let report: @Sendable (MoveTally) -> Void
-    /// Nil if the target is no broker.
+    /// Nil if the target is not a broker.
     private var publishing: Publishing?
 
-    private(set) var ledger: MoveLedger
-    /// When a message last came, or was answered.
-    private(set) var heardAt = NIODeadline.now()
+    private var ledger: MoveLedger
+    /// When a message last arrived, or was confirmed or refused.
+    private var heardAt = NIODeadline.now()
     /// Why the first postponed delivery waits; nil if it waits only for the window.
     private var shortage: TargetRoom.Shortage?
     private var isMeasuring = false
@@ -94,7 +105,7 @@ final class MoveRun: @unchecked Sendable {
         ledger = MoveLedger(keeps: order.keeps, allowance: source.allowance)
     }
 
-    /// Moves messages until the order is done. Cancelling the task ends the move in order.
+    /// Moves messages until the order is done. Cancelling the task stops the move gracefully.
     func run() async -> MoveTally {
         await withTaskCancellationHandler {
             await move()
@@ -122,9 +133,10 @@ final class MoveRun: @unchecked Sendable {
             // process ends are at both places.
             await onLoop { [self] in acknowledge(ledger.deliveriesEnded()) }
             await wait { [self] in ledger.unanswered == 0 || hasWaitedEnough }
-            let held = await onLoop { [self] in
+            let held: Int = await onLoop { [self] in
                 acknowledge(ledger.deliveriesEnded())
-                return ledger.unanswered == 0 && ledger.holdsAny ? received - (order.keeps ? 0 : ledger.tally.moved) : 0
+                guard ledger.unanswered == 0, ledger.holdsAny else { return 0 }
+                return order.keeps ? received : received - ledger.tally.moved
             }
             try await source.end(puttingBack: held, safety)
         } catch {
@@ -185,7 +197,7 @@ final class MoveRun: @unchecked Sendable {
         goOn()
     }
 
-    /// Whether more deliveries are welcome, as far as the postponed ones decide.
+    /// Whether the postponed deliveries leave room for more.
     private var readsOn: Bool {
         guard isCheckingPermissions else { return postponed.isEmpty }
         return postponed.count < MoveOrder.window && readAheadBytes < Self.maxReadAheadBytes
@@ -194,22 +206,34 @@ final class MoveRun: @unchecked Sendable {
     // MARK: For the source and the target
 
     /// Whether the source should give another message now.
-    var takesMore: Bool { hasBegun && wantsMore && !isFull && readsOn && target.isWritable }
+    var takesMore: Bool {
+        loop.preconditionInEventLoop()
+        return hasBegun && wantsMore && !isFull && readsOn && target.isWritable
+    }
+
+    /// A snapshot of the run's progress, by which a source decides whether to ask for more messages.
+    var progress: Progress {
+        loop.preconditionInEventLoop()
+        return Progress(tally: ledger.tally, taken: ledger.taken, unanswered: ledger.unanswered, heardAt: heardAt)
+    }
 
     func receive(_ delivery: ClientChannel.Delivery) {
+        loop.preconditionInEventLoop()
         received += 1
         readAheadBytes += delivery.body.count
         let message = read(delivery.message)
         if order.source == .queue {
             safety.add(delivery, whenReturned: router.plan.losses(returning: message, isHeld: order.keeps))
         }
-        let mustWait = isTaking && (isFull || !postponed.isEmpty)
+        let isBackedUp = isFull || !postponed.isEmpty
+        let mustWait = isTaking && isBackedUp
         if mustWait || !handle(delivery, message) { postponed.append((KeptDelivery(delivery), message)) }
         steer()
     }
 
     /// The target has confirmed or refused a message; with `multiple`, all up to it.
     func answer(_ number: UInt64, multiple: Bool, isConfirm: Bool) {
+        loop.preconditionInEventLoop()
         guard safety.guardsTarget else { return settle(number, multiple: multiple, isConfirm: isConfirm) }
         // A message that the target could drop leaves its queue only once its copy is on the disk.
         safety.flush { [self] failure in
@@ -233,7 +257,8 @@ final class MoveRun: @unchecked Sendable {
 
     /// The broker has returned a message.
     func comeBack(_ message: ClientMessage) {
-        // Behind class, weight and size of the body.
+        loop.preconditionInEventLoop()
+        // The properties follow the class, the weight and the body size.
         let properties = UnsafeRawBufferPointer(rebasing: message.header.dropFirst(12))
         if let fingerprint = fingerprint(message.published.routingKey, properties, message.body),
             ledger.comeBack(fingerprint: fingerprint)
@@ -252,6 +277,7 @@ final class MoveRun: @unchecked Sendable {
 
     /// Takes the postponed deliveries that can go now, and asks for more.
     @Sendable func goOn() {
+        loop.preconditionInEventLoop()
         guard !isFinished else { return }
         while !isFull, shortage == nil, !isCheckingPermissions, let (next, message) = postponed.first {
             next.give { if handle($0, message) { postponed.removeFirst() } }
@@ -265,17 +291,19 @@ final class MoveRun: @unchecked Sendable {
     }
 
     func end(because reason: String) {
+        loop.preconditionInEventLoop()
         problem = problem ?? reason
         wake()
     }
 
     /// A connection or a channel has ended.
     func fail(_ error: ClientError) {
+        loop.preconditionInEventLoop()
         failure = failure ?? error
         wake()
     }
 
-    /// Runs work on the loop, after what it does now.
+    /// Runs work on the loop, after the loop's current task.
     func soon(_ work: @escaping @Sendable () -> Void) { loop.execute(work) }
 
     /// Returns once `isOver` is true. It is checked after each event, and a few times a second.
@@ -400,7 +428,7 @@ final class MoveRun: @unchecked Sendable {
         return nil
     }
 
-    /// Writes the properties to publish into ``properties``. Returns how many of their bytes the broker takes off again.
+    /// Writes the properties to publish into ``properties``. Returns how many of those bytes the broker removes again.
     private func rewriteProperties(
         of header: UnsafeRawBufferPointer, _ message: ReadMessage, for placement: Placement
     ) throws(WireError) -> Int {
@@ -419,7 +447,8 @@ final class MoveRun: @unchecked Sendable {
         return keys.isEmpty ? 0 : keys.reduce(4 + 5) { $0 + 5 + $1.count }
     }
 
-    /// By which a returned message is known. Only an exchange may return some messages and take others.
+    /// A hash that identifies a message if the broker returns it. Nil unless the target is an exchange, because only an
+    /// exchange may return some messages and route others.
     private func fingerprint(_ key: RoutingKey, _ properties: UnsafeRawBufferPointer, _ body: UnsafeRawBufferPointer)
         -> Int?
     {
@@ -438,7 +467,7 @@ final class MoveRun: @unchecked Sendable {
         }
     }
 
-    /// Reads the queue only while the new place keeps up.
+    /// Reads the queue only while the target keeps up.
     private func steer() {
         let keepsUp = target.isWritable && readsOn
         source.steer(isReading: !isTaking || keepsUp)
@@ -456,7 +485,8 @@ final class MoveRun: @unchecked Sendable {
         isFinished = true
         ledger.abandon()
         var tally = ledger.tally
-        tally.problem = problem ?? failure.map { "\($0)" } ?? (tally.seen >= order.count ? publishing?.cutShort : nil)
+        let cutShort = tally.seen >= order.count ? publishing?.cutShort : nil
+        tally.problem = problem ?? failure.map { "\($0)" } ?? cutShort
         if tally.moved == destinations.values.reduce(0, +) { tally.destinations = destinations }
         caveats.sharedTargets = publishing?.room.sharedQueues ?? []
         if tally.moved > 0 { tally.caveats = caveats }
@@ -470,8 +500,8 @@ final class MoveRun: @unchecked Sendable {
 
     // MARK: Waiting
 
-    /// Whether the source should deliver more. `isTaking` becomes false later: on a busy machine, `move` may go on only
-    /// after many seconds.
+    /// Whether the source should deliver more. `isTaking` alone is not enough, because on a busy machine `move` may
+    /// take many seconds to resume and clear it.
     private var wantsMore: Bool { isTaking && !hasEnough }
 
     private var hasEnded: Bool { isStopped || failure != nil || problem != nil }
@@ -489,13 +519,15 @@ final class MoveRun: @unchecked Sendable {
         source.readyAtStart.map { ledger.tally.seen >= (order.selection.isEmpty ? order.count : $0) } ?? false
     }
 
-    /// Whether as many messages are held as may be.
+    /// Whether the limit for held messages is reached.
     private var holdsAll: Bool { order.holdsMessages && ledger.tally.held(by: order) >= order.prefetch }
 
     private var hasWaitedEnough: Bool {
         if failure != nil { return true }
         let limit = isStopped ? Self.stopPatience : Self.patience
-        return NIODeadline.now() - heardAt > limit && (isStopped || target.blockedReason == nil)
+        guard NIODeadline.now() - heardAt > limit else { return false }
+        // While the broker blocks publishers, only a stopped move gives up.
+        return isStopped || target.blockedReason == nil
     }
 
     private func wake() {

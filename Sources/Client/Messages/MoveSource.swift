@@ -16,19 +16,19 @@ protocol MoveSource: AnyObject, Sendable {
     func begin(for run: MoveRun) async throws(ClientError)
     /// Passes messages to ``MoveRun/receive(_:)`` while the run takes more.
     func supply(_ run: MoveRun)
-    /// Whether messages that it passes unasked are welcome now.
+    /// Pauses or resumes a source that delivers messages without being asked.
     func steer(isReading: Bool)
     /// Called a few times a second.
     func tick(_ run: MoveRun)
     /// Returns once no more messages come.
     func stop(for run: MoveRun) async throws(ClientError)
-    /// A message is at its new place; with `multiple`, so are all before it.
+    /// The target has a message; with `multiple`, it also has all earlier ones.
     func acknowledge(_ tag: UInt64, multiple: Bool)
     /// A message stays, and another try would not change that.
     func passOver(_ tag: UInt64)
     /// Returns once the acknowledgements have arrived. The `held` other messages go back to their queue.
     func end(puttingBack held: Int, _ safety: SafetyCopy) async throws(ClientError)
-    /// Forgets the run, and adds what only the source knows.
+    /// Releases the run, and adds to the tally what only the source knows.
     func finish(_ tally: inout MoveTally)
 }
 
@@ -45,7 +45,7 @@ extension MoveSource {
 
 /// The messages of a queue, from a consumer. An auto-delete queue is read with `basic.get`: the broker would delete it
 /// when the consumer leaves.
-final class QueueSource: MoveSource, @unchecked Sendable {
+final class QueueSource: MoveSource {
     /// How long a queue may deliver nothing before it is asked whether anything is left.
     private static let quiet: TimeAmount = .milliseconds(250)
     /// How long a queue may deliver nothing before its remaining messages count as out of reach, if there is a reason
@@ -54,7 +54,7 @@ final class QueueSource: MoveSource, @unchecked Sendable {
     /// The same without such a reason. RabbitMQ 4.3 on a busy machine (load 18 on two cores) took over 15 s to deliver
     /// the first message of a quorum queue.
     static let maxQuiet: TimeAmount = .seconds(60)
-    /// Most `basic.get` without an answer.
+    /// How many `basic.get` requests may await a reply at once.
     private static let maxOpenGets = 32
     private static let consumerTag = "warren.move"
 
@@ -63,31 +63,41 @@ final class QueueSource: MoveSource, @unchecked Sendable {
     private let usesGet: Bool
     /// The queue when the move began.
     private let start: (ready: Int, consumers: Int)
-    /// The `basic.get` that were sent, those without an answer, and whether one found the queue empty.
-    private var gets = (sent: 0, open: 0, foundEmpty: false)
-    private var isEmpty = false
-    private var isAsking = false
-    /// When the run had last heard of a message, at the time that the queue last said that it has none left.
-    private var emptySince: NIODeadline?
+    private let state: NIOLoopBoundBox<State>
+
+    private struct State {
+        /// How many `basic.get` requests were sent, how many await a reply, and whether one found the queue empty.
+        var gets = (sent: 0, open: 0, foundEmpty: false)
+        var isEmpty = false
+        /// Whether a request for the queue's length awaits its reply.
+        var isAsking = false
+        /// The run's `heardAt` at the time when the queue last reported that it was empty.
+        var emptySince: NIODeadline?
+    }
 
     init(_ order: MoveOrder, on channel: ClientChannel, isAutoDelete: Bool, start: (ready: Int, consumers: Int)) {
         self.order = order
         self.channel = channel
         self.start = start
+        state = .makeBoxSendingValue(State(), eventLoop: channel.eventLoop)
         // A prefetch of 0 would mean no limit.
         usesGet = isAutoDelete || order.count == 0
     }
 
     var allowance: Int? { order.holdsMessages || usesGet ? nil : order.count - order.prefetch }
 
-    var isExhausted: Bool { isEmpty || gets.foundEmpty && gets.open == 0 }
+    var isExhausted: Bool {
+        let gets = state.value.gets
+        let areGetsDone = gets.foundEmpty && gets.open == 0
+        return state.value.isEmpty || areGetsDone
+    }
 
     var readyAtStart: Int? { start.ready }
 
     func begin(for run: MoveRun) async throws(ClientError) {
         channel.onLoop { [self] channel in
             channel.onDelivery = { [self] delivery in
-                if usesGet { gets.open -= 1 }
+                if usesGet { state.value.gets.open -= 1 }
                 run.receive(delivery)
             }
             channel.onBatchEnd = run.goOn
@@ -101,43 +111,53 @@ final class QueueSource: MoveSource, @unchecked Sendable {
 
     /// Sends no more `basic.get` than a consumer would get deliveries.
     func supply(_ run: MoveRun) {
-        while usesGet, run.takesMore, !gets.foundEmpty, gets.open < Self.maxOpenGets,
-            gets.sent < start.ready,
-            gets.sent < (order.holdsMessages ? order.prefetch + (order.keeps ? 0 : run.ledger.taken) : order.count)
+        while usesGet, run.takesMore, !state.value.gets.foundEmpty, state.value.gets.open < Self.maxOpenGets,
+            state.value.gets.sent < start.ready,
+            state.value.gets.sent < getLimit(for: run)
         {
-            gets.sent += 1
-            gets.open += 1
+            state.value.gets.sent += 1
+            state.value.gets.open += 1
             channel.ask(BasicGet(queue: order.from.name)) { [self] reply in
                 // The message follows `basic.get-ok`.
                 if case .success(.basicGetOK) = reply { return }
-                gets.open -= 1
-                gets.foundEmpty = true
+                state.value.gets.open -= 1
+                state.value.gets.foundEmpty = true
             }
         }
+    }
+
+    /// How many deliveries a consumer would have received by now.
+    private func getLimit(for run: MoveRun) -> Int {
+        guard order.holdsMessages else { return order.count }
+        return order.prefetch + (order.keeps ? 0 : run.progress.taken)
     }
 
     func steer(isReading: Bool) { channel.isReading = isReading }
 
     /// If the queue has delivered nothing for a while, asks whether messages are left.
     func tick(_ run: MoveRun) {
-        let silence = NIODeadline.now() - run.heardAt
-        guard run.takesMore, !usesGet, !isAsking, run.ledger.unanswered == 0, silence > Self.quiet else { return }
-        isAsking = true
+        let silence = NIODeadline.now() - run.progress.heardAt
+        guard run.takesMore, !usesGet, !state.value.isAsking, run.progress.unanswered == 0, silence > Self.quiet else {
+            return
+        }
+        state.value.isAsking = true
         channel.ask(QueueDeclare(queue: order.from.name, passive: true)) { [self] reply in
-            isAsking = false
+            state.value.isAsking = false
             guard run.takesMore, case .success(.queueDeclareOK(let queue)) = reply else { return }
             if queue.messageCount == 0 {
-                // The answer may overtake deliveries. So the queue must say it twice, and none may come in between.
-                isEmpty = emptySince == run.heardAt
-                emptySince = run.heardAt
-            } else if let reason = reasonToEnd(after: silence, queue, run.ledger.tally) {
+                // The reply may overtake deliveries, so the queue must be empty twice with no delivery in between.
+                let heardAt = run.progress.heardAt
+                let wasEmpty = state.value.emptySince == heardAt
+                state.value.isEmpty = wasEmpty
+                state.value.emptySince = heardAt
+            } else if let reason = reasonToEnd(after: silence, queue, run.progress.tally) {
                 run.end(because: reason)
             }
             run.goOn()
         }
     }
 
-    /// Why no more is to be expected of a queue that has messages and does not deliver them; nil while it may yet.
+    /// Why to give up on a queue that has messages but does not deliver them; nil if it is still worth waiting.
     private func reasonToEnd(after silence: TimeAmount, _ queue: QueueDeclareOK, _ tally: MoveTally) -> String? {
         guard silence > Self.longQuiet else { return nil }
         let staying = tally.stayingCount
@@ -154,7 +174,7 @@ final class QueueSource: MoveSource, @unchecked Sendable {
     }
 
     func stop(for run: MoveRun) async throws(ClientError) {
-        guard !usesGet else { return await run.wait { [self] in gets.open == 0 || channel.failure != nil } }
+        guard !usesGet else { return await run.wait { [self] in state.value.gets.open == 0 || channel.failure != nil } }
         try await channel.call(BasicCancel(consumerTag: Self.consumerTag))
     }
 
@@ -176,38 +196,44 @@ final class QueueSource: MoveSource, @unchecked Sendable {
 }
 
 /// Messages that were read before. If a reader holds them, it acknowledges them.
-final class ListedSource: MoveSource, @unchecked Sendable {
+final class ListedSource: MoveSource {
     private let messages: [ReadMessage]
     private let hold: QueueHold?
-    /// A message's tag in the run is its place in the list, from 1.
-    private var supplied = 0
-    private var acknowledged = 0
-    private var gone: Set<UInt64> = []
+    private let state: NIOLoopBoundBox<State>
 
-    init(_ messages: [ReadMessage], heldBy hold: QueueHold?) {
+    /// Within the run, a message's tag is its position in the list, counted from 1.
+    private struct State {
+        var supplied = 0
+        var acknowledged = 0
+        /// The broker's delivery tags of the messages that have left their queue.
+        var gone: Set<UInt64> = []
+    }
+
+    init(_ messages: [ReadMessage], heldBy hold: QueueHold?, on loop: any EventLoop) {
+        state = .makeBoxSendingValue(State(), eventLoop: loop)
         self.messages = messages
         self.hold = hold
     }
 
-    var isExhausted: Bool { supplied == messages.count }
+    var isExhausted: Bool { state.value.supplied == messages.count }
 
     func supply(_ run: MoveRun) {
         // The broker has taken the messages back, so each further copy would be a duplicate.
         if let reason = hold?.failure { return run.end(because: reason) }
         while run.takesMore, !isExhausted {
-            let message = messages[supplied]
-            supplied += 1
+            let message = messages[state.value.supplied]
+            state.value.supplied += 1
             KeptDelivery(
-                tag: UInt64(supplied), exchange: message.exchange, routingKey: message.key,
+                tag: UInt64(state.value.supplied), exchange: message.exchange, routingKey: message.key,
                 header: message.header, body: message.body
             ).give(to: run.receive)
         }
     }
 
     func acknowledge(_ tag: UInt64, multiple: Bool) {
-        let places = (multiple ? acknowledged : Int(tag) - 1)..<Int(tag)
-        if multiple { acknowledged = Int(tag) }
-        hold?.acknowledge(messages[places].compactMap(\.tag).filter { gone.insert($0).inserted })
+        let places = (multiple ? state.value.acknowledged : Int(tag) - 1)..<Int(tag)
+        if multiple { state.value.acknowledged = Int(tag) }
+        hold?.acknowledge(messages[places].compactMap(\.tag).filter { state.value.gone.insert($0).inserted })
     }
 
     func end(puttingBack held: Int, _ safety: SafetyCopy) async throws(ClientError) {
@@ -215,22 +241,23 @@ final class ListedSource: MoveSource, @unchecked Sendable {
     }
 
     func finish(_ tally: inout MoveTally) {
-        tally.gone = gone
+        tally.gone = state.value.gone
         // The broker does not say which acknowledgements it had stored when it failed.
-        if hold?.failure != nil { tally.unsure += gone.count }
+        if hold?.failure != nil { tally.unsure += state.value.gone.count }
     }
 }
 
 extension MoveOrder {
-    /// Most messages that a queue delivers before one is acknowledged. Messages that stay are held until the end and
+    /// The maximum number of unacknowledged deliveries. Messages that stay are held until the end and
     /// requeued, which may count as a delivery, so there should be few.
     var prefetch: Int {
-        selection.isEmpty ? min(count, keeps ? HoldStatus.maxMessages : Self.window) : HoldStatus.maxMessages
+        guard selection.isEmpty else { return HoldStatus.maxMessages }
+        return min(count, keeps ? HoldStatus.maxMessages : Self.window)
     }
 }
 
 extension MoveTally {
-    /// The messages that were looked at and do not go.
+    /// The messages that were examined and stay in their queue.
     var stayingCount: Int { staying.values.reduce(0, +) }
 
     /// The messages that were looked at and are held until the end of a move.
@@ -246,7 +273,7 @@ extension ClientChannel {
         return (Int(found.messageCount), Int(found.consumerCount))
     }
 
-    /// The callbacks keep their owner alive.
+    /// Removes all callbacks, which would otherwise keep their owner alive.
     func dropCallbacks() {
         onDelivery = nil
         onCancel = nil

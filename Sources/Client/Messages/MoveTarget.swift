@@ -1,4 +1,5 @@
 internal import Foundation
+internal import NIOCore
 internal import WarrenAMQP
 internal import WarrenAMQPClient
 internal import WarrenManagementModel
@@ -9,12 +10,12 @@ internal import WarrenMessagesModel
 protocol MoveTarget: AnyObject, Sendable {
     /// False while too many bytes wait.
     var isWritable: Bool { get }
-    /// Why the broker takes no messages now.
+    /// Why the broker is blocking publishers; nil if it is not.
     var blockedReason: String? { get }
 
     func begin(for run: MoveRun) async throws(ClientError)
     func put(_ place: Placement, properties: UnsafeRawBufferPointer, body: UnsafeRawBufferPointer, for run: MoveRun)
-    /// Forgets the run, and closes what it has opened.
+    /// Releases the run, and closes what it has opened.
     func finish() async
 }
 
@@ -27,11 +28,16 @@ extension MoveTarget {
 
 /// A publisher with confirms. Its connection is not the source's: when RabbitMQ is short of memory, it stops reading
 /// connections that publish, and acknowledgements must still get through.
-final class BrokerTarget: MoveTarget, @unchecked Sendable {
+final class BrokerTarget: MoveTarget {
+    private typealias CachedTemplate = (exchange: String, key: [UInt8], value: PublishTemplate)
     private let channel: ClientChannel
-    private var template: (exchange: String, key: [UInt8], value: PublishTemplate)?
+    /// The template of the previous message. Most messages of a move have the same exchange and routing key.
+    private let lastTemplate: NIOLoopBoundBox<CachedTemplate?>
 
-    init(_ channel: ClientChannel) { self.channel = channel }
+    init(_ channel: ClientChannel) {
+        self.channel = channel
+        lastTemplate = .makeEmptyBox(valueType: CachedTemplate.self, eventLoop: channel.eventLoop)
+    }
 
     var isWritable: Bool { channel.isWritable }
     var blockedReason: String? { channel.blockedReason }
@@ -48,11 +54,11 @@ final class BrokerTarget: MoveTarget, @unchecked Sendable {
     }
 
     func put(_ place: Placement, properties: UnsafeRawBufferPointer, body: UnsafeRawBufferPointer, for run: MoveRun) {
-        let known = template.flatMap {
+        let known = lastTemplate.value.flatMap {
             $0.exchange.exact == place.exchange.exact && $0.key == place.key ? $0.value : nil
         }
         let value = known ?? PublishTemplate(exchange: place.exchange, key: place.key)
-        template = (place.exchange, place.key, value)
+        lastTemplate.value = (place.exchange, place.key, value)
         channel.publish(value, properties: properties, body: body)
     }
 
@@ -60,16 +66,22 @@ final class BrokerTarget: MoveTarget, @unchecked Sendable {
 }
 
 /// A file. A message counts as confirmed once it is synced.
-final class FileTarget: MoveTarget, @unchecked Sendable {
+final class FileTarget: MoveTarget {
     private static let maxBatchBytes = 4 << 20
 
     private let writer: BatchWriter
     private let queue: QueueID
-    private var count: UInt64 = 0
-    private var isWriting = false
+    private let state: NIOLoopBoundBox<State>
     private let startedAt = Int(Date().timeIntervalSince1970 * 1_000)
 
-    init(_ writer: MessageFileWriter, from queue: QueueID) {
+    private struct State {
+        /// How many messages were put so far, which is also the number of the last one.
+        var count: UInt64 = 0
+        var isWriting = false
+    }
+
+    init(_ writer: MessageFileWriter, from queue: QueueID, on loop: any EventLoop) {
+        state = .makeBoxSendingValue(State(), eventLoop: loop)
         self.writer = BatchWriter(writer)
         self.queue = queue
     }
@@ -81,20 +93,21 @@ final class FileTarget: MoveTarget, @unchecked Sendable {
             queue: queue, exchange: place.exchange, key: place.key, properties: Array(properties), body: Array(body))
         message.savedAt = startedAt
         writer.add(message)
-        count += 1
-        guard !isWriting else { return }
-        isWriting = true
+        state.value.count += 1
+        guard !state.value.isWriting else { return }
+        state.value.isWriting = true
         run.soon { [self] in write(for: run) }
     }
 
     func finish() async { if case .success(let file) = await writer.finish() { file.close() } }
 
     private func write(for run: MoveRun) {
-        writer.flush { [self, last = count] failure in
+        writer.flush { [self, last = state.value.count] failure in
             run.soon { [self] in
                 if let failure { run.end(because: failure.description) }
-                isWriting = count > last
-                if isWriting { write(for: run) }
+                let hasMore = state.value.count > last
+                state.value.isWriting = hasMore
+                if hasMore { write(for: run) }
                 run.answer(last, multiple: true, isConfirm: failure == nil)
                 run.goOn()
             }
@@ -103,13 +116,15 @@ final class FileTarget: MoveTarget, @unchecked Sendable {
 }
 
 /// Confirms every message, and keeps none.
-final class NoTarget: MoveTarget, @unchecked Sendable {
-    private var count: UInt64 = 0
+final class NoTarget: MoveTarget {
+    private let count: NIOLoopBoundBox<UInt64>
+
+    init(on loop: any EventLoop) { count = .makeBoxSendingValue(0, eventLoop: loop) }
 
     func put(_ place: Placement, properties: UnsafeRawBufferPointer, body: UnsafeRawBufferPointer, for run: MoveRun) {
-        count += 1
-        run.soon { [count] in
-            run.answer(count, multiple: false, isConfirm: true)
+        count.value += 1
+        run.soon { [number = count.value] in
+            run.answer(number, multiple: false, isConfirm: true)
             run.goOn()
         }
     }

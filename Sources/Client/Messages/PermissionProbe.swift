@@ -11,7 +11,8 @@ package import WarrenMessagesModel
 /// permissions as soon as a message arrives, and queues a transaction's messages only at its commit (AMQP 0-9-1 §2.2.9).
 /// So the probe publishes empty messages in a transaction and rolls it back. A refusal closes only the probe's own channel.
 actor PermissionProbe {
-    /// Each refusal costs a channel and a line in the broker's log. After this many, a refused key stands for its exchange.
+    /// Each refusal costs a channel and a line in the broker's log. After this many, a refused key counts for its whole
+    /// exchange.
     private static let maxRefusals = 100
 
     private let connection: ClientConnection
@@ -39,7 +40,7 @@ actor PermissionProbe {
         return missing
     }
 
-    /// The broker's words if it refuses one of them.
+    /// The broker's reply text if it refuses any of these permissions; nil if it grants all.
     private func refusal(of wanted: Set<WritePermission>) async throws(ClientError) -> String? {
         let channel = try await transactionalChannel()
         channel.onLoop { channel in
@@ -74,6 +75,8 @@ extension MessageMover: PermissionChecking {
     /// How long a check may take. A broker with a resource alarm does not answer a publisher.
     private static let permissionPatience: Duration = .seconds(30)
 
+    /// Returns the permissions among `wanted` that the AMQP user lacks.
+    /// - Throws: If no address answers, or if the broker does not answer publishers in time.
     package func missingPermissions(among wanted: Set<WritePermission>, in vhost: String, at endpoint: any Inspecting)
         async throws(EndpointError) -> Set<WritePermission>
     {
@@ -92,7 +95,7 @@ extension MessageMover: PermissionChecking {
         }
     }
 
-    /// The number of messages that are ready now. That of the management API is seconds old.
+    /// The number of messages that are ready now. The management API's count is several seconds old.
     package func countReady(in queue: QueueID, at endpoint: any Inspecting) async throws(EndpointError) -> Int {
         try await withConnection(to: queue.vhost, at: endpoint) { try await $0.openChannel().count(queue.name).ready }
     }

@@ -6,8 +6,9 @@ internal import WarrenManagementModel
 internal import WarrenMessagesModel
 internal import WarrenTopology
 
-/// The first messages of a queue, which stay unacknowledged while they are looked at. A message is known by its delivery
-/// tag, so a move hits exactly the chosen ones, also among equal messages and beside other consumers.
+/// The first messages of a queue, which stay unacknowledged while the user browses them. Messages are identified by
+/// their delivery tags, so a move affects exactly the chosen ones, even if some are identical or the queue has other
+/// consumers.
 ///
 /// It reads in rounds, each with a consumer of its own, so that the size of the bodies seen so far bounds the next round.
 final class QueueHold: MessageSource, MessageMoving {
@@ -28,10 +29,16 @@ final class QueueHold: MessageSource, MessageMoving {
         var timer: Task<Void, any Error>?
     }
 
+    /// The number of messages in the first round, and the limit for later rounds.
     private static let firstRound = 8
     private static let maxRound = 500
+    /// A round asks for at most this many times the number of messages received so far.
+    private static let roundGrowth = 3
+    /// After this time without a delivery, the queue is asked whether it still has messages.
+    private static let emptyCheckDelay: Duration = .seconds(1)
+    /// The time between two checks while waiting for deliveries or for a move.
     private static let pace: Duration = .milliseconds(20)
-    /// How long a queue with other consumers may deliver nothing: one of them may have it to itself.
+    /// How long a queue with other consumers may deliver nothing. One of them may be its only active consumer.
     private static let patience: Duration = .seconds(5)
 
     private let plan: MovePlan
@@ -73,8 +80,8 @@ final class QueueHold: MessageSource, MessageMoving {
         let timer = Task { [weak self] in
             try await Task.sleep(for: QueueBehaviour.maxHoldTime)
             await self?.close()
-            let minutes = Int(QueueBehaviour.maxHoldTime / .milliseconds(1)).asDuration
-            self?.fail("the messages were put back after \(minutes), before the broker's consumer timeout")
+            let holdTime = Int(QueueBehaviour.maxHoldTime / .milliseconds(1)).asDuration
+            self?.fail("the messages were put back after \(holdTime), before the broker's consumer timeout")
         }
         contents.withLock {
             $0.reading = reading
@@ -87,7 +94,8 @@ final class QueueHold: MessageSource, MessageMoving {
     var hold: HoldStatus? {
         contents.withLock { contents in
             var status = contents.status
-            (status.held, status.isReading) = (contents.tags.count, status.isReading || !contents.fresh.isEmpty)
+            status.held = contents.tags.count
+            status.isReading = status.isReading || !contents.fresh.isEmpty
             status.waiting += contents.unseen
             return status
         }
@@ -103,7 +111,8 @@ final class QueueHold: MessageSource, MessageMoving {
         message.tag = delivery.tag
         safety.add(delivery, whenReturned: plan.losses(returning: message, isHeld: true))
         contents.withLock { contents in
-            // Bodies that are much larger than the earlier ones can fill the room within a round. The rest of it is held unseen.
+            // Bodies that are much larger than the earlier ones can reach the byte limit in the middle of a round.
+            // The remaining messages of that round are held, but not shown.
             if contents.bytes < HoldStatus.maxBytes { contents.fresh.append(message) } else { contents.unseen += 1 }
             contents.tags.insert(delivery.tag)
             contents.received += 1
@@ -121,7 +130,7 @@ final class QueueHold: MessageSource, MessageMoving {
             let round = contents.withLock { contents in
                 contents.status.waiting = ready
                 let room = (HoldStatus.maxBytes - contents.bytes + contents.largest - 1) / contents.largest
-                let pace = min(Self.maxRound, max(Self.firstRound, 3 * contents.received))
+                let pace = min(Self.maxRound, max(Self.firstRound, Self.roundGrowth * contents.received))
                 return min(count - contents.received, ready, room, pace)
             }
             guard round > 0, isGiving else { return }
@@ -148,14 +157,14 @@ final class QueueHold: MessageSource, MessageMoving {
         {
             if received > last.count { last = (received, .now) }
             // Others may have taken the messages, or these have expired.
-            if .now - last.at > .seconds(1), try await channel.count(queue).ready == 0 { break }
+            if .now - last.at > Self.emptyCheckDelay, try await channel.count(queue).ready == 0 { break }
         }
         try await channel.call(BasicCancel(consumerTag: tag))
     }
 
     func dequeue(atMost count: Int) throws(EndpointError) -> [ReadMessage] {
         try contents.withLock { contents throws(EndpointError) in
-            if let failure = contents.failure { throw .unreachable("AMQP", reason: failure) }
+            if let failure = contents.failure { throw .unreachable("AMQP", reason: .other(failure)) }
             defer { contents.fresh.removeFirst(min(count, contents.fresh.count)) }
             return Array(contents.fresh.prefix(count))
         }
@@ -206,7 +215,7 @@ final class QueueHold: MessageSource, MessageMoving {
     /// The queue answers after it has handled the acknowledgements.
     func awaitAcknowledgements() async throws(ClientError) { _ = try await channel.count(queue) }
 
-    /// Waits for a move that runs, whose messages would otherwise be at both places.
+    /// Puts the messages back. Waits for a running move first, because its messages would otherwise be duplicated.
     func close() async {
         let closing = contents.withLock { contents in
             // A new task, because this one may be cancelled.

@@ -13,8 +13,8 @@ struct QueueMeter: Sendable {
     let channel: ClientChannel
     let endpoint: any Inspecting
 
-    /// - Throws: ``EndpointError/notBegun(_:reason:)`` if the length cannot be known, as of another connection's exclusive
-    ///   queue.
+    /// - Throws: ``EndpointError/notBegun(_:reason:)`` if the length cannot be determined, for example because the queue
+    ///   is exclusive to another connection.
     func measure(_ request: TargetRoom.Request) async throws(EndpointError) -> TargetRoom.Length {
         let id = request.queue.id
         let start = ContinuousClock.now
@@ -33,8 +33,9 @@ struct QueueMeter: Sendable {
             let counted = length.total ?? length.ready
             if length.total != nil || !request.wantsTotal {
                 guard request.wantsBytes, counted > 0 else { return length }
-                // Only the statistics have the bytes. They are current once the number of messages beside them has been so for
-                // one interval: RabbitMQ collects the two figures separately, and may list a message with 0 bytes.
+                // Only the statistics have the bytes. RabbitMQ collects bytes and messages separately, and may list a
+                // message with 0 bytes. So the bytes are trusted only after the message count was right for one
+                // interval.
                 let listed = try await endpoint.listedQueue(id, withStatistics: true)
                 let (bytes, messages) =
                     request.wantsTotal
@@ -47,7 +48,8 @@ struct QueueMeter: Sendable {
                         try await waitForStatistics()
                         continue
                     }
-                    length.bytes = Int(min(Double(bytes) * max(1, Double(counted) / Double(messages)), 0x1p62))
+                    let growth = max(1, Double(counted) / Double(messages))
+                    length.bytes = Int(min(Double(bytes) * growth, TargetRoom.maxEstimatedBytes))
                     return length
                 }
             }

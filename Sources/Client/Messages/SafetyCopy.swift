@@ -6,13 +6,13 @@ internal import WarrenManagementModel
 internal import WarrenMessagesModel
 internal import WarrenTopology
 
-/// Saves the messages that the broker could drop because of a look or a move, and keeps those of them that are not known
-/// to have survived. If the user has declined a copy, it only counts them.
+/// Saves the messages that the broker could drop because they were browsed or moved, and keeps those of them that are
+/// not known to have survived. If the user has declined a copy, it only counts them.
 final class SafetyCopy: Sendable {
     private struct Entry {
         /// The position of its line in the file.
         let position: Int
-        /// What may drop it if it goes back to its queue, and if it goes to the target.
+        /// The hazards that apply if it is returned to its queue, and those that apply if it is added to the target.
         var whenReturned: [Hazard] = []
         var whenAdded: [Hazard] = []
         var hasLeft = false
@@ -45,7 +45,7 @@ final class SafetyCopy: Sendable {
     private let began = ContinuousClock.now
     private let contents = Mutex(Contents())
 
-    /// If the plan foresees a copy, its file is made at once, before any message is taken.
+    /// If the plan expects a copy, its file is created at once, before any message is taken.
     init(_ plan: MovePlan) throws(MessageFileError) {
         let queue = plan.order.from
         self.queue = queue
@@ -110,8 +110,8 @@ final class SafetyCopy: Sendable {
         guard let before else { return }
         var report = ReturnReport(returned: count, readyBefore: before.ready, time: Int(Date().timeIntervalSince1970))
         if !hazards.allSatisfy({ $0.isSurvived(after: report) }) {
-            // A quorum queue may answer before it has handled the return. The count must also last, or a publisher has
-            // made up for a dropped message.
+            // A quorum queue may answer before it has handled the return. The count must also be stable, because a
+            // new message from a publisher could hide a dropped one.
             let deadline = ContinuousClock.now + Self.patience
             let restored = before.ready + count
             while !report.isCountRestored, .now < deadline {
@@ -137,7 +137,7 @@ final class SafetyCopy: Sendable {
                 contents.hasLeft(tag)
                     && entry.whenAdded.contains { consumedWithin.map($0.isSurvived(consumedWithin:)) != true }
             }
-            // The user has declined a copy after the warning about the target, and nothing more is known than then.
+            // A user who declined the copy was already warned about the target, and there is nothing new to report.
             return (returned.map(\.position), writer == nil ? [] : added.map(\.value.position))
         }
         var risk = MessagesAtRisk(count: returned.count + added.count, path: nil, wereReturned: !returned.isEmpty)
@@ -168,7 +168,7 @@ final class SafetyCopy: Sendable {
         return .now - began
     }
 
-    /// Waits even in a task that was cancelled: a move that is stopped still looks after its messages.
+    /// Waits even in a task that was cancelled: a stopped move must still check on its messages.
     private static func pause() async { await Task { try? await Task.sleep(for: interval) }.value }
 }
 

@@ -4,9 +4,9 @@ internal import WarrenTopology
 
 /// Counts the room in the limited queues at a move's target, without sockets or clocks.
 ///
-/// A full queue drops its oldest message and still confirms the new one, so only counting tells when to stop. Other
-/// clients may fill the queue meanwhile. One measurement therefore allows only half of the room that it found. In a queue
-/// that drops messages, a part of the limit is left to those clients.
+/// A full queue drops its oldest message and still confirms the new one, so the move must count to know when to stop.
+/// Other clients may fill the queue meanwhile. One measurement therefore allows only half of the room that it found. In
+/// a queue that drops messages, a part of the limit is left to those clients.
 struct TargetRoom {
     typealias Capacity = QueueBehaviour.Capacity
 
@@ -42,12 +42,12 @@ struct TargetRoom {
         /// The messages and bytes that count: the last measurement, and what was published since.
         var count = 0
         var bytes = 0
-        /// Those of the messages that were not ready when all were last counted.
+        /// How many messages were not ready at the last full count.
         var notReady = 0
         var hasConsumers = false
         /// How many more messages may be published before the next measurement.
         var credit = 0
-        /// Whether nothing was published since all that counts was measured.
+        /// Whether nothing was published since the last complete measurement.
         var isFresh = false
     }
 
@@ -64,6 +64,8 @@ struct TargetRoom {
     /// Half of the limit stays free in a queue that others use, and a tenth in one that seems idle.
     private static let sharedHeadroomDivisor = 2
     private static let idleHeadroomDivisor = 10
+    /// Caps an estimate of bytes, so that converting it to `Int` cannot overflow.
+    static let maxEstimatedBytes = 0x1p62
 
     init(source: String?, fillsIdleQueues: Bool) {
         self.source = source
@@ -82,14 +84,14 @@ struct TargetRoom {
         return allowance
     }
 
-    /// The first measurement of a queue, or one that shows whether a queue that seems full is.
+    /// The first measurement of a queue, or one that checks whether a queue that seems full really is full.
     func fullMeasurement(of queue: QueueInfo, _ capacity: Capacity) -> Request {
         Request(
             queue: queue, capacity: capacity, wantsTotal: capacity.dropsHead,
             wantsBytes: capacity.maxBytes != nil && gauges[queue.name.exact] == nil)
     }
 
-    /// How many more messages a queue takes, as far as their number decides; nil if consumers may make room.
+    /// How many more messages the queue's length limit allows; nil if consumers may make room.
     func spareLength(of queue: QueueInfo, _ capacity: Capacity) -> Int? {
         if capacity.dropsAtOnce { return 0 }
         guard let gauge = gauges[queue.name.exact], !gauge.hasConsumers else { return nil }
@@ -101,18 +103,20 @@ struct TargetRoom {
         var gauge = gauges[request.queue.name.exact] ?? Gauge()
         gauge.notReady = length.total.map { $0 - length.ready } ?? gauge.notReady
         gauge.isFresh = length.total != nil || !request.capacity.dropsHead
-        // Fewer ready messages prove nothing of a queue in which unacknowledged ones count.
+        // If unacknowledged messages count towards the limit, fewer ready messages do not prove that there is more
+        // room.
         let count = max(length.ready + gauge.notReady, gauge.isFresh ? 0 : gauge.count)
         // The messages of other publishers count with the average size.
         let grown = Double(gauge.bytes) * Double(count) / Double(max(1, gauge.count))
-        gauge.bytes = length.bytes ?? (count == 0 ? 0 : max(gauge.bytes, Int(min(grown, 0x1p62))))
+        gauge.bytes = length.bytes ?? (count == 0 ? 0 : max(gauge.bytes, Int(min(grown, Self.maxEstimatedBytes))))
         let hasOtherPublishers = gauges[request.queue.name.exact] != nil && count > gauge.count
         gauge.count = count
         gauge.hasConsumers = length.hasConsumers && request.queue.name.exact != source.exact
         if request.capacity.dropsHead, gauge.hasConsumers || hasOtherPublishers {
             sharedQueues.insert(request.queue.name.exact)
         }
-        gauge.credit = min(MoveOrder.window, max(1, ((request.capacity.maxLength ?? .max) - count) / 2))
+        let freeLength = (request.capacity.maxLength ?? .max) - count
+        gauge.credit = min(MoveOrder.window, max(1, freeLength / 2))
         gauges[request.queue.name.exact] = gauge
     }
 

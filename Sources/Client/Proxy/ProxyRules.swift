@@ -1,12 +1,13 @@
 import Foundation
 
-/// Decides which proxy a connection to a broker takes, for HTTP and for AMQP.
+/// Decides which proxy a connection to a broker uses, for HTTP and for AMQP.
 package enum ProxyRules: Hashable, Sendable {
-    /// No connection takes a proxy.
+    /// No connection uses a proxy.
     case direct
-    /// Every connection takes this proxy, also one to `localhost`: that is then the proxy's far end, as with `ssh -D`.
+    /// Every connection uses this proxy. `localhost` then means the machine at the proxy's far end, as with `ssh -D`.
     case always(ProxyServer)
-    /// The environment decides as for curl (https://curl.se/docs/manpage.html#ENVIRONMENT). Loopback takes no proxy.
+    /// The environment variables decide, as they do for curl (https://curl.se/docs/manpage.html#ENVIRONMENT).
+    /// Connections to loopback addresses are always direct.
     case environment
 
     /// The proxy for a host; nil for a direct connection. `isEncrypted` chooses between `https_proxy` and `http_proxy`.

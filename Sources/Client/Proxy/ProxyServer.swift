@@ -10,24 +10,27 @@ package struct ProxyServer: Hashable, Sendable {
         case socks5
     }
 
-    /// From the scheme of the URL.
+    /// The protocol, which the scheme of the URL selects.
     package let kind: Kind
     /// Where the proxy listens.
     package let host: HostName
-    /// 1080 unless the URL names a port, as in curl.
+    /// The proxy's port. The default is 1080, as in curl.
     package let port: Int
     /// User and password, encoded for basic authentication (RFC 7617).
     package let login: String?
     /// The environment variable that names the proxy; nil for the proxy of a context.
     let variable: String?
 
+    private static let defaultPort = 1080
+
     /// Reads `http://[user:password@]host:port`, `socks5://host:port` or `socks5h://host:port`. The default scheme is
     /// http.
     ///
-    /// - Throws: If the text is no such URL.
+    /// - Throws: If the text is not such a URL.
     package init(_ text: String, variable: String? = nil) throws(ProxyError) {
         guard let url = URLComponents(string: text.contains("://") ? text : "http://" + text),
-            let host = url.encodedHost.map({ HostName($0) }), host.isPlain, (1...65535).contains(url.port ?? 1080),
+            let host = url.encodedHost.map({ HostName($0) }), host.isPlain,
+            (1...65535).contains(url.port ?? Self.defaultPort),
             // An unencoded "/", "?" or "#" in a password would turn the user into the host, which errors show.
             url.path.count <= 1, url.query == nil, url.fragment == nil
         else { throw ProxyError(variable, "this is not a proxy's address, such as http://proxy.example:3128") }
@@ -41,13 +44,13 @@ package struct ProxyServer: Hashable, Sendable {
             throw ProxyError(variable, "logging in to a SOCKS proxy is not supported; use an http:// proxy, or ssh -D")
         }
         self.host = host
-        self.port = url.port ?? 1080
+        self.port = url.port ?? Self.defaultPort
         self.variable = variable
     }
 }
 
 extension ProxyServer {
-    /// Why a proxy has opened no tunnel.
+    /// Why a proxy did not open a tunnel.
     package enum Failure: Sendable {
         /// There is no connection to the proxy, for this reason.
         case unreachable(String)
@@ -65,7 +68,7 @@ extension ProxyServer {
         case notUnderstood
     }
 
-    /// The failure of a tunnel to this port of a broker, with what to do. The words are the same for HTTP and AMQP.
+    /// Explains why no tunnel to this port of the broker was opened, and what to do. HTTP and AMQP share this text.
     package func explain(_ failure: Failure, port: Int) -> String {
         let finding =
             switch failure {

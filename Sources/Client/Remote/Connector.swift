@@ -1,23 +1,27 @@
 package import WarrenConfig
 import WarrenManagementModel
 
-/// Finds the way into a broker before a console or a command begins: the URLs that the typed addresses mean, and a login
-/// that the broker accepts.
+/// Works out how to connect to a broker before a console or a command starts. It finds the URLs that the typed
+/// addresses stand for, and a login that the broker accepts.
 package struct Connector: Sendable {
     /// Makes one request at a URL, with a typed login or else with the configured one.
     package typealias Knock = @Sendable (_ url: String, Login?) async throws -> Void
-    /// Asks the user for a login at a place; nil if the user gives up.
+    /// Asks the user for a login to the broker at `place`. Returns nil if the user gives up.
     package typealias Ask = @Sendable (_ user: String?, _ place: String) async -> Login?
 
-    /// No URL of an address has a management API. The text lists the attempts, and says what to do.
+    /// No management API answered at any of the URLs. The text lists the attempts, and says what to do.
     package struct NotFound: Error, CustomStringConvertible {
         package let description: String
     }
 
-    /// As `ssh` and `sudo`.
+    /// How often the user may type a login. `ssh` and `sudo` allow the same number.
     private static let maxAttempts = 3
-    /// How long whole URLs may keep the console from opening.
-    private static let patience: Duration = .seconds(10)
+    /// After this time without an answer, the user is told what Warren is waiting for.
+    private static let noticeDelay: Duration = .seconds(2)
+    /// After the notice, how much longer whole URLs may keep the console from opening.
+    private static let wholeURLTimeout: Duration = .seconds(10)
+    /// The same for other addresses. It is practically unlimited, because each attempt has its own timeout.
+    private static let searchTimeout: Duration = .seconds(3600)
 
     /// One for each node; never empty.
     private let addresses: [BrokerAddress]
@@ -26,7 +30,12 @@ package struct Connector: Sendable {
     private let ask: Ask?
     private let say: @Sendable (String) -> Void
 
-    /// `user`: the user that the command line, the context or the environment names. Without `ask` no login is asked for.
+    /// - Parameters:
+    ///   - addresses: One address for each node; must not be empty.
+    ///   - user: The user that the command line, the context or the environment names.
+    ///   - ask: Prompts for a login; nil if the user cannot be asked.
+    ///   - say: Shows a line of progress to the user.
+    ///   - knock: Makes one request at a URL.
     package init(
         _ addresses: [BrokerAddress], user: String?, ask: Ask?, say: @escaping @Sendable (String) -> Void,
         knock: @escaping Knock
@@ -38,8 +47,9 @@ package struct Connector: Sendable {
         self.knock = knock
     }
 
-    /// The URLs, and the login if the user has typed one. Whole URLs are returned even if none answers: a console waits
-    /// for their broker.
+    /// Returns one URL for each address, and the login if the user has typed one.
+    ///
+    /// Whole URLs are returned even if none of them answers, because a console then waits for the broker.
     ///
     /// - Throws: ``NotFound``; `EndpointError.unauthorized` if the user finds no login that the broker accepts; any error of
     ///   `knock` that is not the endpoint's.
@@ -66,7 +76,7 @@ package struct Connector: Sendable {
             say(refused.map { "\(place) rejected the password for \($0)" } ?? "\(place) requires a login")
             guard let typed = await ask(user, place) else { throw EndpointError.unauthorized(place) }
             login = typed
-            attempts = attempts + 1
+            attempts += 1
             answer = try await attempt(answer.url, login)
         }
         return (addresses.map { $0.urls.contains(answer.url) ? answer.url : $0.url(like: answer.url) }, login)
@@ -78,18 +88,22 @@ package struct Connector: Sendable {
         let url: String
         let error: EndpointError?
 
-        /// Why no management API is at the URL; nil if one has answered, even with a refusal.
-        var miss: String? {
+        /// Why no management API was found at the URL; nil if one has answered, even with a refusal.
+        var missReason: String? {
             switch error {
-            case .unreachable(_, let reason, _)?, .noManagement(_, let reason)?: reason
+            case .unreachable(_, let reason, _)?: reason.description
+            case .noManagement(_, let reason)?: reason
             case .timedOut?, .cancelled?: "no answer in time"
             case let error? where error.isUnanswered: error.message
             default: nil
             }
         }
 
-        /// Whether the port speaks TLS and a certificate is wrong. Then plain HTTP must not be tried.
-        var isAboutCertificate: Bool { miss?.contains("certificate") == true }
+        /// Whether the port speaks TLS, but a certificate was not accepted. Plain HTTP must not be tried after that,
+        /// because it would send the password unencrypted to a server that may not be the broker.
+        var isCertificateError: Bool {
+            if case .unreachable(_, .certificate, _)? = error { true } else { false }
+        }
     }
 
     private func attempt(_ url: String, _ login: Login?) async throws -> Answer {
@@ -107,15 +121,15 @@ package struct Connector: Sendable {
             defer { group.cancelAll() }
             for address in addresses { group.addTask { try await attempts(at: address, login) } }
             group.addTask {
-                try await Task.sleep(for: .seconds(2))
+                try await Task.sleep(for: Self.noticeDelay)
                 if ask != nil { say("waiting for \(addresses.map(\.name).joined(separator: ", ")) …") }
-                try await Task.sleep(for: areWhole ? Self.patience : .seconds(3600))
+                try await Task.sleep(for: areWhole ? Self.wholeURLTimeout : Self.searchTimeout)
                 return nil
             }
             var misses: [Answer] = []
             for _ in addresses {
                 guard let answers = try await group.next() ?? nil else { break }
-                if let last = answers.last, last.miss == nil { return last }
+                if let last = answers.last, last.missReason == nil { return last }
                 misses += answers
             }
             guard areWhole else { throw notFound(misses) }
@@ -123,23 +137,24 @@ package struct Connector: Sendable {
         }
     }
 
+    /// Tries the URLs of an address in order, until one answers or has a certificate error.
     private func attempts(at address: BrokerAddress, _ login: Login?) async throws -> [Answer] {
         var answers: [Answer] = []
         for url in address.urls where !Task.isCancelled {
             let answer = try await attempt(url, login)
             answers.append(answer)
-            if answer.miss == nil || answer.isAboutCertificate { break }
+            if answer.missReason == nil || answer.isCertificateError { break }
         }
         return answers
     }
 
     private func notFound(_ misses: [Answer]) -> NotFound {
         // A whole URL may hold a password.
-        let tried = misses.map { "  \($0.url.replacing(/\/\/.*@/, with: "//")): \($0.miss ?? "")" }
+        let tried = misses.map { "  \($0.url.replacing(/\/\/.*@/, with: "//")): \($0.missReason ?? "")" }
         var advice = [
             "Check that the broker is running. Use its management port (15672, or 15671 with TLS), not its AMQP port."
         ]
-        if misses.contains(where: \.isAboutCertificate) {
+        if misses.contains(where: \.isCertificateError) {
             advice = ["Use --cacertfile for a private CA, and --certfile and --keyfile for a client certificate."]
         } else if addresses.contains(where: \.lacksPlainHTTP) {
             advice.append("Plain HTTP sends the password unencrypted, so it is tried only with --insecure.")

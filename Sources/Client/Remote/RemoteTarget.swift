@@ -19,7 +19,7 @@ package struct RemoteTarget: Sendable {
         }
     }
 
-    /// What a context or the command line says of a broker.
+    /// The settings for a broker, from a context or the command line.
     package struct Plan: Sendable {
         package var context: Context?
         package var urls: [String]
@@ -83,7 +83,9 @@ package struct RemoteTarget: Sendable {
     /// The AMQP addresses through which messages are moved.
     package let amqp: AMQPAddresses
 
-    /// Makes the endpoints; nothing is sent yet.
+    /// Creates the endpoints. Nothing is sent yet.
+    ///
+    /// - Throws: ``Problem``, `ConfigurationError` or `PasswordMissing` if the plan is invalid or incomplete.
     package init(_ plan: Plan) throws {
         var environment = plan.environment
         if let user = plan.context?.user { environment[Credentials.userVariable] = user }
@@ -139,7 +141,8 @@ package struct RemoteTarget: Sendable {
 
     package var origin: MessageMover.Origin { amqp.named.isEmpty ? .listeners : .user }
 
-    /// What the broker's mutes and copies are filed under: its context, or its first address.
+    /// The name under which the broker's mutes and copies are stored: the name of its context, or else its first
+    /// address.
     package var name: String { context?.name ?? endpoints.map(\.address).min() ?? "" }
 
     /// Why a command must not change the broker; nil if it may. `unlock` has the names that the user has given.
@@ -152,7 +155,9 @@ package struct RemoteTarget: Sendable {
     /// Moves messages over AMQP alone.
     package var mover: MessageMover { MessageMover(origin: origin, addresses: amqp.find) }
 
-    /// The addresses of a mover, once they are shown to reach this broker.
+    /// Returns the AMQP addresses of a mover, after proving that they reach this broker.
+    ///
+    /// - Throws: If an address reaches another broker, or may do so.
     package func prove(_ mover: MessageMover, in vhost: String?) async throws(EndpointError) -> [AMQPURI] {
         // If no endpoint answers, the proof says so.
         let place = (try? await RemoteEndpoint.firstOverview(of: endpoints).place) ?? 0
@@ -177,11 +182,15 @@ package struct RemoteTarget: Sendable {
             return try await source.readInBackground(.token, environment: ProcessInfo.processInfo.environment)
         }
     }
-
 }
 
 extension RemoteEndpoint {
-    /// Returns as soon as a broker has accepted the login. While a node is silent, RabbitMQ gives no overview for a minute.
+    /// How long to wait for the overview before also asking who the user is.
+    private static let identityDelay: Duration = .milliseconds(500)
+
+    /// Returns as soon as the broker has accepted the login.
+    ///
+    /// While a node is unresponsive, RabbitMQ takes a minute to send the overview, so a cheaper request runs beside it.
     fileprivate func knock() async throws {
         try await withThrowingTaskGroup(of: Bool.self) { group in
             defer { group.cancelAll() }
@@ -190,7 +199,7 @@ extension RemoteEndpoint {
                 return true
             }
             group.addTask {
-                try await Task.sleep(for: .milliseconds(500))
+                try await Task.sleep(for: Self.identityDelay)
                 // If this fails, the other request says why.
                 return (try? await self.identity()) != nil
             }

@@ -314,7 +314,7 @@ import WarrenMessagesModel
         try await withEndpoint({ _ in .sendAndClose("HTTP/1.1 200 OK\r\nContent-Length: 500\r\n\r\n\(cut)") }) {
             endpoint, server in
             let error = await failure { () async throws(EndpointError) in try await endpoint.overview() }
-            #expect(error == .unreachable(server.url, reason: "the connection was closed"))
+            #expect(error == .unreachable(server.url, reason: .connectionClosed))
         }
         try await withEndpoint({ _ in .sendAndClose("HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n\(cut)") }) {
             endpoint, _ in
@@ -466,7 +466,7 @@ import WarrenMessagesModel
         }
     }
 
-    @Test("RabbitMQ ignores the case of letters beyond ASCII too: it gets an expression that reads letters, not octets")
+    @Test("RabbitMQ ignores the case of letters beyond ASCII too: it gets an expression that reads letters, not bytes")
     func otherScripts() async throws {
         let page = #"{"items": [], "page": 1, "page_count": 1, "page_size": 100}"#
         try await withEndpoint({ $0.line.hasSuffix("overview") ? .json(Self.rabbit) : .json(page) }) {

@@ -13,7 +13,7 @@ import WarrenManagementModel
     /// The names in a reply, and those of them that had to be decoded.
     private func read(_ json: String) throws -> [[String]] {
         var decoded: [String] = []
-        let request = Transport.Request(method: .GET, path: "/api/things", resource: "the things")
+        let request = HTTPTransport.Request(method: .GET, path: "/api/things", resource: "the things")
         let list = try cache.list(in: ByteBuffer(string: json), for: request, lifetime: ReplyCache.longLifetime) {
             (item: Item) in
             decoded.append(item.name)

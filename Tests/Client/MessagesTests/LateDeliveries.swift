@@ -78,14 +78,15 @@ struct LateDeliveries {
         func channelRead(context: ChannelHandlerContext, data: NIOAny) {
             received += unwrapInboundIn(data).readableBytesView
             var passing: [UInt8] = []
-            // A frame has type 1, channel 2, size 4, the payload and an end octet.
+            // A frame has a 7-byte header that ends with the payload's size, then the payload and the frame-end octet.
             while received.count >= 8 {
                 let size = received[3..<7].reduce(0) { $0 << 8 | Int($1) } + 8
                 guard received.count >= size else { break }
                 let frame = Array(received.prefix(size))
                 received.removeFirst(size)
                 let method = frame[0] == 1 ? Array(frame[7...].prefix(4)) : []
-                if !isOver, method == Self.deliver || !late.isEmpty && method != Self.declareOK {
+                let followsDelivery = !late.isEmpty && method != Self.declareOK
+                if !isOver, method == Self.deliver || followsDelivery {
                     late += frame
                 } else {
                     isOvertaken = !late.isEmpty

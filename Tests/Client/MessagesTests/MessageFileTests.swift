@@ -34,7 +34,7 @@ struct MessageFileTests {
     ]
 
     @Test(
-        "every type, the order of headers, a repeated name and any body come back octet for octet",
+        "every type, the order of headers, a repeated name and any body come back byte for byte",
         arguments: [false, true])
     func exact(hasBrokenText: Bool) throws {
         var writer = WireWriter()

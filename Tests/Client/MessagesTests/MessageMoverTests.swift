@@ -330,22 +330,20 @@ struct MessageMoverTests {
     @Test("a move that is cancelled ends in order: every message is in one of the two queues")
     func cancelled() async throws {
         try await withConnectedBroker { broker in
+            // More messages than the window holds, so that the queue still has some to deliver.
+            let count = 3 * MoveOrder.window
             try await broker.declare("old")
-            try await broker.declare("new")
-            try await broker.publish(20_000, to: "old")
+            try await broker.publish(count, to: "old")
             let uri = broker.uri
-            let (progress, reported) = AsyncStream.makeStream(of: MoveTally.self)
-            let move = Task {
+            let tally = try await broker.interrupt(by: .cancellation) { report in
                 try await MessageMover { () throws(EndpointError) in [uri] }.move(
-                    MoveOrder(from: Self.old, to: .queue("new"), count: 20_000), at: broker.endpoint
-                ) { reported.yield($0) }
+                    MoveOrder(from: Self.old, to: .queue("new"), count: count), at: broker.endpoint, report: report)
             }
-            for await tally in progress where tally.seen >= 0 { break }
-            move.cancel()
-            let tally = try await move.value
+            try await broker.waitForOtherConnectionsToClose()
+            #expect(tally.moved > 0 && tally.moved < count)
             #expect(tally.unsure == 0 && tally.problem == nil)
             #expect(try await broker.ready("new") == tally.moved)
-            #expect(try await broker.ready("old") == 20_000 - tally.moved)
+            #expect(try await broker.ready("old") == count - tally.moved)
         }
     }
 }

@@ -77,7 +77,8 @@ struct TailPlanTests {
         func matches(_ pattern: ArraySlice<String>, _ key: ArraySlice<String>) -> Bool {
             guard let word = pattern.first else { return key.isEmpty }
             if word == "#" { return (0...key.count).contains { matches(pattern.dropFirst(), key.dropFirst($0)) } }
-            return !key.isEmpty && (word == "*" || word == key.first) && matches(pattern.dropFirst(), key.dropFirst())
+            guard let first = key.first, word == "*" || word == first else { return false }
+            return matches(pattern.dropFirst(), key.dropFirst())
         }
         let patterns = all(["a", "b", "*", "#"], upTo: 3)
         let keys = all(["a", "b", "c"], upTo: 4)

@@ -110,7 +110,7 @@ import WarrenManagementModel
         "a list without an answer is not a dead endpoint, but an overview without one is",
         arguments: [
             EndpointError.timedOut("mq", after: .seconds(20)),
-            .unreachable("mq", reason: EndpointError.connectionClosed),
+            .unreachable("mq", reason: .connectionClosed),
         ]
             + (502...504).map { .server(status: $0, reason: "") })
     func unanswered(error: EndpointError) {

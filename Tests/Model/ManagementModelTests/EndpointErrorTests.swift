@@ -20,6 +20,15 @@ import WarrenManagementModel
                 "mq cannot be reached (the proxy queue); check that the broker and its management API are running"
             ),
             (
+                .unreachable("mq", reason: .certificate(.untrusted)),
+                "mq cannot be reached (its certificate is not trusted); if it was issued by a private CA, use --cacertfile"
+            ),
+            (
+                .unreachable("mq", reason: .certificate(.wrongHost)),
+                "mq cannot be reached (its certificate is for another host); "
+                    + "check the host name, cacertfile, certfile and keyfile"
+            ),
+            (
                 .timedOut("http://mq:15672", after: .milliseconds(1500)),
                 "http://mq:15672 did not finish responding within 1.5 s; it may be overloaded"
             ),

@@ -14,8 +14,9 @@ package struct MetricsAddresses: Hashable, Sendable {
 
     /// The port of the plugin `rabbitmq_prometheus`.
     private static let defaultPort = 15_692
-    /// The most nodes that are asked.
+    /// At most this many nodes are asked.
     private static let maxNodes = 64
+    private static let maxURLsPerNode = 6
 
     let named: [EndpointURL]
     let isOff: Bool
@@ -23,7 +24,7 @@ package struct MetricsAddresses: Hashable, Sendable {
 
 extension MetricsAddresses {
     /// One URL for each node, such as `http://mq-a:15692`, with or without `/metrics`; or the single word `off`.
-    /// Without texts this is ``listeners``.
+    /// An empty list means ``listeners``.
     /// - Throws: ``ConfigurationError/notAMetricsAddress``.
     package init(_ texts: [String]) throws(ConfigurationError) {
         isOff = texts == ["off"]
@@ -63,7 +64,7 @@ extension MetricsAddresses {
             for scheme in schemes {
                 for listener in overview.listeners where listener.node == node {
                     guard listener.protocol == "\(scheme)/prometheus", let port = listener.port else { continue }
-                    // The host of the management API fits the answering node, and nodes that share a machine.
+                    // The management API's host is right for the node that answered, and for nodes on the same machine.
                     let own = listener.hosts(seenFrom: management)
                     let hosts = node == overview.node ? [management.host] + own : own + [management.host]
                     for url in hosts.compactMap({ try? EndpointURL("\(scheme)://\($0):\(port)") })
@@ -72,14 +73,14 @@ extension MetricsAddresses {
                     }
                 }
             }
-            return urls.isEmpty ? nil : Target(node: node, urls: Array(urls.prefix(6)))
+            return urls.isEmpty ? nil : Target(node: node, urls: Array(urls.prefix(Self.maxURLsPerNode)))
         }
     }
 }
 
 extension Listener {
-    /// The hosts at which it may be reached, as a URL has them. Its address is usually a wildcard, and the host in a
-    /// node's name may be known only inside the cluster.
+    /// The hosts at which the listener may be reached, as they are written in a URL. Its address is usually a wildcard,
+    /// and the host in a node's name may be known only inside the cluster.
     func hosts(seenFrom management: EndpointURL) -> [String] {
         let address = ipAddress.flatMap { ["", "0.0.0.0", "::"].contains($0) ? nil : $0 }
         let name = node?.split(separator: "@").last.map(String.init)
@@ -90,6 +91,6 @@ extension Listener {
 }
 
 extension Overview {
-    /// The nodes that are up, by name. Empty for a user without the tag "monitoring", who is told no listeners.
+    /// The nodes that are up, by name. Empty for a user without the tag "monitoring", who cannot see the listeners.
     var listeningNodes: [String] { Set(listeners.compactMap(\.node)).sorted() }
 }

@@ -15,7 +15,7 @@ struct MetricsReader {
         case raft = "family=ra_metrics"
     }
 
-    /// Two names of 255 bytes, each byte escaped, fit twice.
+    /// In bytes. This is about twice the length of two names of 255 bytes in which every byte is escaped.
     private static let maxLineLength = 2_048
 
     /// The node that the reply names as its own; LavinMQ names none.
@@ -27,7 +27,7 @@ struct MetricsReader {
     /// The Raft term of each quorum queue that has a member on the node.
     private(set) var terms: [QueueID: Int] = [:]
 
-    /// That of the quorum queues.
+    /// The write-ahead log of the quorum queues.
     var writeAheadLog: WriteAheadLog? { logSize.map { WriteAheadLog(size: $0, maxSize: maxLogSize) } }
     private var logSize: Int?
     private var maxLogSize: Int?
@@ -73,7 +73,7 @@ struct MetricsReader {
     mutating func finish(as name: String?) -> [QueueCounts.Entry] {
         if problem == nil, node == nil, !hasQueues { problem = "its response is not RabbitMQ metrics" }
         for place in entries.indices { entries[place].node = name }
-        // A node keeps the last counts of a quorum queue for a while after it has lost the lead.
+        // A node keeps the last counts of a quorum queue for a while after it has stopped being the leader.
         for place in unled {
             let old = entries[place]
             entries[place] = QueueCounts.Entry(old.id, type: old.type)
@@ -96,11 +96,10 @@ struct MetricsReader {
     private mutating func read(line: Bytes) {
         if let rest = line.after("rabbitmq_detailed_queue_") {
             guard let (metric, labels) = Self.metric(rest) else { return }
-            record(
-                metric, line.count > Self.maxLineLength ? nil : hasEscapes ? Labels(labels) : Labels(vhostFirst: labels)
-            )
+            guard line.count <= Self.maxLineLength else { return record(metric, nil) }
+            record(metric, hasEscapes ? Labels(labels) : Labels(vhostFirst: labels))
         } else if let rest = line.after("lavinmq_detailed_queue_") {
-            // LavinMQ holds no messages back.
+            // In LavinMQ, every message is either ready or unacknowledged, so the total is not needed.
             guard let (metric, labels) = Self.metric(rest), metric != .total else { return }
             record(metric, line.count > Self.maxLineLength ? nil : Labels(queueFirst: labels))
         } else if let labels =
@@ -194,7 +193,7 @@ struct MetricsReader {
     }
 }
 
-/// The value of a label, as it stands in the line.
+/// The value of a label, as it is written in the line.
 private struct Value {
     let bytes: UnsafeRawBufferPointer
     var hasEscapes = false
@@ -221,7 +220,7 @@ private struct Value {
     }
 }
 
-/// The labels that the reader needs of a line, and the line's number.
+/// The labels of a line that the reader needs, and the line's value.
 private struct Labels {
     var vhost, queue, type, membership, node, raftSystem: Value?
     /// Nil unless the number is a possible count.
@@ -303,7 +302,7 @@ private struct Labels {
 }
 
 extension QueueCounts {
-    /// A number of a broker if it is a possible count.
+    /// Returns a number that a broker has sent, or nil if it cannot be a count.
     static func count(_ number: Int?) -> Int? { number.flatMap { (0...maxCount).contains($0) ? $0 : nil } }
 }
 
@@ -324,7 +323,7 @@ extension UnsafeRawBufferPointer {
         return count >= other.count && memcmp(start, wanted, other.count) == 0
     }
 
-    /// The bytes behind a prefix; nil if they do not begin with it.
+    /// The bytes after a prefix; nil if they do not begin with it.
     fileprivate func after(_ prefix: StaticString) -> Self? {
         let length = prefix.utf8CodeUnitCount
         return begins(with: Self(start: prefix.utf8Start, count: length)) ? from(length) : nil

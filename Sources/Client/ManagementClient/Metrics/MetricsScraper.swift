@@ -23,12 +23,14 @@ final class MetricsScraper: Sendable {
 
     /// A node that did not answer is left alone for this time, so that it does not delay every refresh.
     private static let retryWait: Duration = .seconds(30)
-    /// 100,000 queues make 50 MB, which are read as they arrive.
+    /// A failure that takes less time than this delays nothing, so the node is asked again at the next refresh.
+    private static let quickFailure: Duration = .seconds(1)
+    /// The metrics of 100,000 queues have 50 MB, which are parsed as they arrive.
     private static let limits = RemoteLimits(
         connectTimeout: .seconds(2), requestTimeout: .seconds(15), maxReplySize: 1 << 30)
 
     private enum Link {
-        case open(Transport)
+        case open(HTTPTransport)
         case silent(Failure, since: ContinuousClock.Instant)
     }
 
@@ -63,8 +65,10 @@ final class MetricsScraper: Sendable {
         }
     }
 
-    /// The queues of some vhosts on all nodes of the overview's cluster. `vhost` only spares the broker the others.
-    /// Throws if no node answers.
+    /// Counts the queues of `vhosts` on all nodes of the overview's cluster. With `vhost`, the nodes report only that
+    /// one, which saves them work.
+    ///
+    /// - Throws: If no node answers.
     func census(_ overview: Overview, vhosts: Set<ExactName>, only vhost: String?) async throws(Failure) -> QueueCounts
     {
         let targets = addresses.targets(overview, from: management)
@@ -109,7 +113,7 @@ final class MetricsScraper: Sendable {
             for case .success(let transport) in addresses.guesses(from: management).map(transport(to:)) {
                 group.addTask {
                     defer { transport.shutdown() }
-                    // A port that gives no metrics only means that the list of nodes must tell, which takes longer.
+                    // If no port has metrics, the caller relies on the list of nodes, which is slower.
                     let metrics = try? await Self.read(transport, with: MetricsReader(.raft, vhosts: nil), only: nil)
                     return metrics?.terms.keys.sorted() ?? []
                 }
@@ -148,7 +152,7 @@ final class MetricsScraper: Sendable {
     private func ask(
         _ target: MetricsAddresses.Target, among nodes: [String], with reader: MetricsReader, only vhost: String?
     ) async -> Result<NodeMetrics, Failure> {
-        let transports: [Result<Transport, Failure>]
+        let transports: [Result<HTTPTransport, Failure>]
         switch links.withLock({ $0[target] }) {
         case .silent(let failure, let since)? where .now - since < Self.retryWait: return .failure(failure)
         case .open(let transport)?: transports = [.success(transport)]
@@ -173,17 +177,16 @@ final class MetricsScraper: Sendable {
             }
         }
         let failure = first ?? Failure(reason: "it has no address")
-        // A quick refusal costs nothing, so that node is asked again at the next refresh.
-        links.withLock { $0[target] = .now - began > .seconds(1) ? .silent(failure, since: .now) : nil }
+        links.withLock { $0[target] = .now - began > Self.quickFailure ? .silent(failure, since: .now) : nil }
         return .failure(failure)
     }
 
-    /// The metrics take the same proxy as the management API, also where their scheme is another.
-    private func transport(to url: EndpointURL) -> Result<Transport, Failure> {
+    /// The metrics use the same proxy as the management API, even if their scheme is different.
+    private func transport(to url: EndpointURL) -> Result<HTTPTransport, Failure> {
         do {
             let proxy = try proxies.proxy(for: url.hostName, isEncrypted: management.isEncrypted)
             return .success(
-                Transport(url, credentials: nil, limits: Self.limits, tls: tls, proxy: proxy, obstacle: obstacle))
+                HTTPTransport(url, credentials: nil, limits: Self.limits, tls: tls, proxy: proxy, obstacle: obstacle))
         } catch {
             return .failure(Failure(reason: "\(error)"))
         }
@@ -191,10 +194,10 @@ final class MetricsScraper: Sendable {
 
     /// Reads the counts from one address. `node` is the node to assume if the reply names none.
     static func read(
-        _ transport: Transport, with reader: MetricsReader, only vhost: String?, node: String? = nil
+        _ transport: HTTPTransport, with reader: MetricsReader, only vhost: String?, node: String? = nil
     ) async throws(Failure) -> NodeMetrics {
         let sink = Sink(reader)
-        var request = Transport.Request(
+        var request = HTTPTransport.Request(
             method: .GET,
             path: "/metrics/detailed?" + reader.family.rawValue + (vhost.map { "&vhost=\($0.percentEncoded)" } ?? ""),
             resource: "the metrics")
@@ -256,7 +259,7 @@ extension QueueCounts {
 
 extension QueueCounts.Entry {
     /// Decides between two nodes that report the same queue: a leader comes before a follower. RabbitMQ 3 does not say
-    /// which node leads, so after a change of leader the larger count is taken: a purge must not look harmless.
+    /// which node leads, so after a change of leader the larger count is used, so that a purge never looks harmless.
     fileprivate var weight: Int { node == nil ? -2 : (ready ?? -1) + (unacknowledged ?? 0) }
 }
 
@@ -264,7 +267,7 @@ extension EndpointError {
     /// What went wrong with a Prometheus endpoint. The usual message would give advice about the management API.
     fileprivate var cause: String {
         switch self {
-        case .unreachable(_, let reason, _): reason
+        case .unreachable(_, let reason, _): reason.description
         case .timedOut: "no answer in time"
         case .unauthorized, .forbidden: "it requires a login"
         case .notFound: "it has no /metrics/detailed"

@@ -62,7 +62,7 @@ struct Contact: Sendable {
         case (.overview, .server) where endpointCount == 1: false
         case (.overview, _): error.isUnanswered
         // A proxy may cut off one long list, and pass the others.
-        case (_, .unreachable(_, EndpointError.connectionClosed, _)): precautions.holdsLists
+        case (_, .unreachable(_, .connectionClosed, _)): precautions.holdsLists
         case (_, .unreachable): true
         default: false
         }

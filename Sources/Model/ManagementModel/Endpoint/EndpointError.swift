@@ -4,7 +4,7 @@
 package indirect enum EndpointError: Error, Hashable, Sendable {
     /// No connection: nothing listens, the name is unknown, or the connection broke. With `atProxy` the proxy has
     /// failed, and the reason ends with its own advice.
-    case unreachable(_ address: String, reason: String, atProxy: Bool = false)
+    case unreachable(_ address: String, reason: UnreachableReason, atProxy: Bool = false)
     /// A server answers at the address, but it is no management API; the reason says what it answered.
     case noManagement(_ address: String, reason: String)
     /// No complete reply in time. Whether a change happened is not known.
@@ -18,6 +18,8 @@ package indirect enum EndpointError: Error, Hashable, Sendable {
     /// The broker refuses: other settings exist already, the queue is not empty … (400, 405, 409, 412),
     /// with the broker's own reason.
     case refused(_ resource: String, reason: String)
+    /// The broker at this host reports no AMQP listener that may be used. The reason says what to do.
+    case noUsableListener(host: String, reason: String)
     /// The operation did not begin, and nothing was changed.
     case notBegun(_ what: String, reason: String)
     /// Too many requests (429); wait this long where the broker says so.
@@ -42,16 +44,10 @@ extension EndpointError {
         }
     }
 
-    /// The reason of ``unreachable(_:reason:atProxy:)`` for a connection that ended before the answer.
-    package static let connectionClosed = "the connection was closed"
-
-    /// The reason for a broker's certificate that has expired, or that no known authority has issued.
-    package static let untrusted = "its certificate is not trusted"
-
     /// Whether a change that ends with this error may have been made, or may still be.
     package var leavesResultUnknown: Bool {
         switch self {
-        case .timedOut, .cancelled, .malformed, .server(500..., _), .unreachable(_, Self.connectionClosed, _): true
+        case .timedOut, .cancelled, .malformed, .server(500..., _), .unreachable(_, .connectionClosed, _): true
         default: false
         }
     }
@@ -59,7 +55,7 @@ extension EndpointError {
     /// Whether the broker answered and refused the request.
     package var isRefusal: Bool {
         switch self {
-        case .forbidden, .notFound, .refused, .unauthorized: true
+        case .forbidden, .notFound, .refused, .noUsableListener, .unauthorized: true
         default: false
         }
     }
@@ -72,12 +68,8 @@ extension EndpointError: CustomStringConvertible {
             switch self {
             case .unreachable(let address, let reason, atProxy: true):
                 "\(address) cannot be reached: \(reason)"
-            case .unreachable(let address, Self.untrusted, _):
-                "\(address) cannot be reached (\(Self.untrusted)); if it was issued by a private CA, use --cacertfile"
-            case .unreachable(let address, let reason, atProxy: false) where reason.contains("certificate"):
-                "\(address) cannot be reached (\(reason)); check the host name, cacertfile, certfile and keyfile"
             case .unreachable(let address, let reason, atProxy: false):
-                "\(address) cannot be reached (\(reason)); check that the broker and its management API are running"
+                "\(address) cannot be reached (\(reason)); \(reason.advice)"
             case .noManagement(let address, let reason):
                 "\(address) has no management API (\(reason)); give the URL of the management plugin, usually port 15672"
             case .timedOut(let address, let limit):
@@ -92,6 +84,8 @@ extension EndpointError: CustomStringConvertible {
                 "\(resource) does not exist, or is not visible to this user"
             case .refused(let resource, let reason):
                 "the broker refused \(resource): \(reason)"
+            case .noUsableListener(let host, let reason):
+                "the broker refused AMQP at \(host): \(reason)"
             case .notBegun(let what, let reason):
                 "\(what) did not begin: \(reason)"
             case .throttled(let wait?):
@@ -120,6 +114,17 @@ extension EndpointError: CustomStringConvertible {
 
     /// The same sentence as ``message``.
     package var description: String { message }
+}
+
+extension UnreachableReason {
+    /// What the user can do about it.
+    fileprivate var advice: String {
+        switch self {
+        case .certificate(.untrusted): "if it was issued by a private CA, use --cacertfile"
+        case .certificate: "check the host name, cacertfile, certfile and keyfile"
+        case .connectionClosed, .other: "check that the broker and its management API are running"
+        }
+    }
 }
 
 extension Duration {

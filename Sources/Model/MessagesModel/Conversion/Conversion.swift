@@ -255,7 +255,7 @@ package struct Conversion {
         } catch {
             // After a request without an answer, the broker's state is not known.
             switch error {
-            case .notBegun, .refused, .forbidden: break
+            case .notBegun, .refused, .noUsableListener, .forbidden: break
             default: throw error
             }
             guard isDeleted, let other = try await find(queue) else { return error.reason }

@@ -208,7 +208,7 @@ final class MessageFeedWorker: Worker {
                 post([.news(.arrived(ticket, messages, status))])
             }
         } catch .unreachable(_, let reason, _) {
-            post([.news(.ended(ticket, reason: reason))])
+            post([.news(.ended(ticket, reason: reason.description))])
         } catch {
             post([.news(.ended(ticket, reason: error.message))])
         }

@@ -14,11 +14,11 @@ import WarrenProxy
 #endif
 
 /// Sends the requests of ``RemoteEndpoint`` and receives their replies, within the limits.
-final class Transport: Sendable {
+final class HTTPTransport: Sendable {
     struct Request: Sendable {
         var method: HTTPMethod
         var path: String
-        /// The requested object in words: a noun.
+        /// The requested object as errors name it, such as "the overview".
         var resource: String
         /// The action in words, such as "deleting"; nil for reading.
         var doing: String?
@@ -27,7 +27,7 @@ final class Transport: Sendable {
         var body: ByteBuffer?
         /// A status outside 2xx that is an answer too, such as 503 from a health check.
         var answeringStatus: Int?
-        /// Fields beyond those of every request. Line ends in a value are written as spaces.
+        /// Additional headers. Control and non-ASCII characters in a value are replaced by spaces.
         var headers: [(String, String)] = []
         /// Takes the body of a successful reply piece by piece, on the event loop. The reply's body is then empty.
         var sink: (@Sendable (ByteBuffer) -> Void)?
@@ -59,7 +59,7 @@ final class Transport: Sendable {
 
     var address: String { url.address }
 
-    /// `tls` says who may sign the server's certificate, by default the system's authorities, and has the client's own.
+    /// `tls` has the CAs to trust (by default those of the system), and the client's certificate if there is one.
     init(
         _ url: EndpointURL, credentials: Credentials?, limits: RemoteLimits,
         tls: TLSConfiguration = .makeClientConfiguration(), proxy: ProxyServer?,
@@ -88,10 +88,12 @@ final class Transport: Sendable {
             configuration.tlsConfiguration?.certificateVerification = .noHostnameVerification
             // Despite its name, this hook runs for every connection, after the handshake and before the first request.
             configuration.http1_1ConnectionDebugInitializer = { channel in
-                channel.eventLoop.makeCompletedFuture { try Transport.checkCertificate(of: channel, for: url.hostName) }
+                channel.eventLoop.makeCompletedFuture {
+                    try HTTPTransport.checkCertificate(of: channel, for: url.hostName)
+                }
             }
         }
-        // Each client has one event loop: an exchange then needs no lock.
+        // Each client has a single event loop, so that an exchange needs no lock.
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         configuration.connectionPool.idleTimeout = Self.idleTimeout
         reading = HTTPClient(eventLoopGroup: loop, configuration: configuration)
@@ -119,7 +121,9 @@ final class Transport: Sendable {
         for client in [reading, changing] { client.shutdown { _ in } }
     }
 
-    /// Sends a request and returns a reply of status 2xx; everything else is an error.
+    /// Sends a request and returns its reply.
+    ///
+    /// - Throws: If no complete reply arrives, or if its status is neither 2xx nor the request's `answeringStatus`.
     func perform(_ request: Request) async throws(EndpointError) -> Reply {
         let reply = try await authorizedExchange(request)
         guard (200..<300).contains(reply.status) || reply.status == request.answeringStatus else {
@@ -130,8 +134,8 @@ final class Transport: Sendable {
 
     // MARK: Exchange
 
-    /// Sends a request with the login. If the broker refuses a token, the request is sent once more with a new one: the
-    /// broker has not carried it out.
+    /// Sends a request with the login. If the broker refuses a token, the request is sent once more with a new one.
+    /// That is safe, because the broker has not carried it out.
     private func authorizedExchange(_ request: Request) async throws(EndpointError) -> Reply {
         guard let token = credentials?.token else { return try await exchange(request, credentials?.authorization) }
         let sent = try await token.value()
@@ -144,7 +148,7 @@ final class Transport: Sendable {
     }
 
     private func exchange(_ request: Request, _ authorization: String?) async throws(EndpointError) -> Reply {
-        if let reason = obstacle() { throw .unreachable(address, reason: reason, atProxy: true) }
+        if let reason = obstacle() { throw .unreachable(address, reason: .other(reason), atProxy: true) }
         do {
             let message = try HTTPClient.Request(
                 url: address + request.path, method: request.method, headers: headers(of: request, authorization),

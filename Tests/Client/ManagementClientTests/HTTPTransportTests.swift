@@ -12,17 +12,17 @@ import WarrenTestSupport
 @testable import WarrenManagementClient
 
 /// The HTTP client below a remote endpoint: connections, framing and TLS.
-@Suite(.timeLimit(.minutes(10))) struct TransportTests {
+@Suite(.timeLimit(.minutes(10))) struct HTTPTransportTests {
     private static let certificates = Repository.root.appending(path: "Tests/Client/AMQPClientTests/Certificates").path
     private static let patient = RemoteLimits(connectTimeout: .seconds(90), requestTimeout: .seconds(90))
 
     private func transport(
         _ url: String, limits: RemoteLimits = patient, authorities: NIOSSLTrustRoots = .default,
         proxy: ProxyServer? = nil
-    ) throws -> Transport {
+    ) throws -> HTTPTransport {
         var tls = TLSConfiguration.makeClientConfiguration()
         tls.trustRoots = authorities
-        return try Transport(
+        return try HTTPTransport(
             EndpointURL(url), credentials: Credentials(user: "u", password: "p"), limits: limits, tls: tls,
             proxy: proxy)
     }
@@ -30,7 +30,7 @@ import WarrenTestSupport
     private func withTransport(
         path: String = "", limits: RemoteLimits = patient,
         _ answer: @escaping @Sendable (ScriptedServer.Request) -> ScriptedServer.Reply,
-        _ body: (Transport, ScriptedServer) async throws -> Void
+        _ body: (HTTPTransport, ScriptedServer) async throws -> Void
     ) async throws {
         let server = try ScriptedServer(answer)
         defer { server.stop() }
@@ -95,7 +95,7 @@ import WarrenTestSupport
     func oneRetry(reply: String, attempts: Int) async throws {
         try await withTransport({ $0.line == "GET /a" ? .json("") : .sendAndClose(reply) }) { transport, server in
             _ = try await transport.text("/a")
-            await #expect(throws: EndpointError.unreachable(server.url, reason: "the connection was closed")) {
+            await #expect(throws: EndpointError.unreachable(server.url, reason: .connectionClosed)) {
                 try await transport.text("/b")
             }
             #expect(server.requests.count { $0.line == "GET /b" } == attempts)
@@ -106,7 +106,7 @@ import WarrenTestSupport
     func noRetry() async throws {
         try await withTransport({ $0.line == "GET /a" ? .json("") : .sendAndClose("") }) { transport, server in
             _ = try await transport.text("/a")
-            await #expect(throws: EndpointError.unreachable(server.url, reason: "the connection was closed")) {
+            await #expect(throws: EndpointError.unreachable(server.url, reason: .connectionClosed)) {
                 try await transport.text("/b", method: .POST)
             }
             #expect(server.requests.map(\.line) == ["GET /a", "POST /b"])
@@ -302,11 +302,11 @@ import WarrenTestSupport
         let port = try #require(server.localAddress?.port)
         let authority = NIOSSLTrustRoots.file(Self.certificates + "/authority.pem")
         let proxy = isProxied ? try ProxyServer("127.0.0.1:\(port)") : nil
-        let refusals = [
-            (try transport("https://localhost:\(port)", proxy: proxy), "its certificate is not trusted"),
+        let refusals: [(HTTPTransport, UnreachableReason)] = [
+            (try transport("https://localhost:\(port)", proxy: proxy), .certificate(.untrusted)),
             (
                 try transport("https://127.0.0.1:\(port)", authorities: authority, proxy: proxy),
-                "its certificate is for another host"
+                .certificate(.wrongHost)
             ),
         ]
         for (transport, reason) in refusals {
@@ -334,7 +334,7 @@ import WarrenTestSupport
     }
 }
 
-extension Transport {
+extension HTTPTransport {
     /// The body of a successful reply.
     fileprivate func text(_ path: String, method: HTTPMethod = .GET) async throws -> String {
         String(buffer: try await perform(Request(method: method, path: path, resource: "it")).body)

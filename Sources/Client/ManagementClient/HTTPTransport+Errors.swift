@@ -14,7 +14,7 @@ import WarrenProxy
     import Foundation
 #endif
 
-extension Transport {
+extension HTTPTransport {
     /// The error for a reply outside 2xx.
     func failure(of request: Request, _ reply: Reply) -> EndpointError {
         let reason = reason(of: reply)
@@ -22,7 +22,7 @@ extension Transport {
         case 401 where Self.isAboutLogin(reason): return .unauthorized(address)
         // RabbitMQ answers 401, not 403, where a user it accepts lacks a tag or a vhost.
         case 401, 403:
-            // "User not authorised to access virtual host": no tag helps.
+            // If the reason is "User not authorised to access virtual host", the user lacks a permission, not a tag.
             return .forbidden(request.resource, tagNeeded: reason.hasSuffix("virtual host") ? nil : request.tagNeeded)
         case 404: return .notFound(request.resource)
         case 400, 405, 409, 412, 421, 422:
@@ -40,7 +40,7 @@ extension Transport {
             guard let proxy, let failure = Self.proxyFailure(unsent.cause) else {
                 return endpointError(unsent.cause, of: request)
             }
-            return .unreachable(address, reason: proxy.explain(failure, port: url.port), atProxy: true)
+            return .unreachable(address, reason: .other(proxy.explain(failure, port: url.port)), atProxy: true)
         }
         switch error as? HTTPClientError {
         case .cancelled?: return .cancelled
@@ -51,17 +51,17 @@ extension Transport {
         default: break
         }
         return switch error {
-        case _ where HTTPExchange.isClose(error): .unreachable(address, reason: EndpointError.connectionClosed)
+        case _ where HTTPExchange.isClose(error): .unreachable(address, reason: .connectionClosed)
         case is HTTPExchange.TooLarge, NIOHTTPDecompression.DecompressionError.limit:
             .malformed("\(request.resource) is larger than \(limits.maxReplySize) bytes")
         case is NIOHTTPDecompression.DecompressionError, is NIOHTTPDecompression.ExtraDecompressionError:
             .malformed("\(request.resource) is not valid gzip")
         case is HTTPParserError, is NIOHTTPDecoderError: .malformed("\(address) does not speak HTTP")
-        case let error as NIOConnectionError: .unreachable(address, reason: Self.reason(of: error))
-        case let error as IOError: .unreachable(address, reason: Self.reason(of: error))
+        case let error as NIOConnectionError: .unreachable(address, reason: .other(Self.reason(of: error)))
+        case let error as IOError: .unreachable(address, reason: .other(Self.reason(of: error)))
         // The whole description may repeat a header, and with it the login.
-        case let error as HTTPClientError: .unreachable(address, reason: error.shortDescription)
-        default: .unreachable(address, reason: Self.tlsReason(of: error) ?? String(reflecting: type(of: error)))
+        case let error as HTTPClientError: .unreachable(address, reason: .other(error.shortDescription))
+        default: .unreachable(address, reason: Self.tlsReason(of: error) ?? .other(String(reflecting: type(of: error))))
         }
     }
 
@@ -85,16 +85,17 @@ extension Transport {
 
     private static func isTLS(_ error: any Error) -> Bool { String(reflecting: type(of: error)).hasPrefix("NIOSSL.") }
 
-    /// Words for an error of the TLS layer; nil for any other error.
-    private static func tlsReason(of error: any Error) -> String? {
+    /// Classifies an error of the TLS layer; nil for any other error. BoringSSL's error codes are available only as
+    /// text.
+    private static func tlsReason(of error: any Error) -> UnreachableReason? {
         guard isTLS(error) else { return nil }
         let text = String(describing: error)
         if text.contains("WRONG_VERSION_NUMBER") { return "it does not speak TLS on that port" }
-        if text.contains("CERTIFICATE_VERIFY_FAILED") { return EndpointError.untrusted }
-        if text.contains("ALERT_CERTIFICATE_REQUIRED") { return "it requires a client certificate" }
-        if text.contains("ALERT_UNKNOWN_CA") { return "it does not trust the client's certificate" }
-        if text.contains("failedToLoadPrivateKey") { return "the client's key does not match its certificate" }
-        if text.contains("failedToValidateHostname") { return "its certificate is for another host" }
+        if text.contains("CERTIFICATE_VERIFY_FAILED") { return .certificate(.untrusted) }
+        if text.contains("ALERT_CERTIFICATE_REQUIRED") { return .certificate(.clientCertificateRequired) }
+        if text.contains("ALERT_UNKNOWN_CA") { return .certificate(.clientCertificateUntrusted) }
+        if text.contains("failedToLoadPrivateKey") { return .certificate(.clientKeyMismatch) }
+        if text.contains("failedToValidateHostname") { return .certificate(.wrongHost) }
         return "the TLS handshake failed"
     }
 

@@ -1,0 +1,46 @@
+/// Why an endpoint cannot be reached.
+///
+/// A reason that some code must recognise has a case of its own. Any other reason is only shown to the user, and can be
+/// written as a string literal.
+package enum UnreachableReason: Hashable, Sendable {
+    /// The connection ended before the reply. The broker may have received the request.
+    case connectionClosed
+    /// The TLS connection failed because of a certificate.
+    case certificate(CertificateProblem)
+    /// Any other reason, as text for the user.
+    case other(String)
+
+    /// What is wrong with the broker's or the client's certificate.
+    package enum CertificateProblem: Hashable, Sendable {
+        /// The broker's certificate has expired, or no known CA has issued it.
+        case untrusted
+        /// The broker's certificate does not name the host.
+        case wrongHost
+        /// The broker requires a client certificate, and the client sent none.
+        case clientCertificateRequired
+        /// The broker does not know the CA of the client's certificate.
+        case clientCertificateUntrusted
+        /// The client's private key does not belong to its certificate.
+        case clientKeyMismatch
+    }
+}
+
+extension UnreachableReason: ExpressibleByStringInterpolation {
+    /// Makes ``other(_:)``, whatever the text says.
+    package init(stringLiteral text: String) { self = .other(text) }
+}
+
+extension UnreachableReason: CustomStringConvertible {
+    /// The reason as a clause, in which "it" is the broker.
+    package var description: String {
+        switch self {
+        case .connectionClosed: "the connection was closed"
+        case .certificate(.untrusted): "its certificate is not trusted"
+        case .certificate(.wrongHost): "its certificate is for another host"
+        case .certificate(.clientCertificateRequired): "it requires a client certificate"
+        case .certificate(.clientCertificateUntrusted): "it does not trust the client's certificate"
+        case .certificate(.clientKeyMismatch): "the client's key does not match its certificate"
+        case .other(let text): text
+        }
+    }
+}
