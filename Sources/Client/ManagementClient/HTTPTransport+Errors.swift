@@ -94,6 +94,8 @@ extension HTTPTransport {
         if text.contains("CERTIFICATE_VERIFY_FAILED") { return .certificate(.untrusted) }
         if text.contains("ALERT_CERTIFICATE_REQUIRED") { return .certificate(.clientCertificateRequired) }
         if text.contains("ALERT_UNKNOWN_CA") { return .certificate(.clientCertificateUntrusted) }
+        // The other alerts about a certificate: bad, unsupported, revoked, expired and unknown (RFC 8446 §6.2).
+        if text.contains(/ALERT_\w*CERTIFICATE/) { return .certificate(.clientCertificateRejected) }
         if text.contains("failedToLoadPrivateKey") { return .certificate(.clientKeyMismatch) }
         if text.contains("failedToValidateHostname") { return .certificate(.wrongHost) }
         return "the TLS handshake failed"

@@ -88,6 +88,8 @@ package struct Connector: Sendable {
         let url: String
         let error: EndpointError?
 
+        var isEncrypted: Bool { url.hasPrefix("https:") }
+
         /// Why no management API was found at the URL; nil if one has answered, even with a refusal.
         var missReason: String? {
             switch error {
@@ -115,7 +117,7 @@ package struct Connector: Sendable {
         }
     }
 
-    /// Asks all nodes at once, so that a dead one delays nothing. Nil if the URLs are whole and none answers.
+    /// Asks all nodes at once, so that a dead one delays nothing but a fallback to plain HTTP. Nil if the URLs are whole and none answers.
     private func firstAnswer(_ login: Login?) async throws -> Answer? {
         try await withThrowingTaskGroup(of: [Answer]?.self) { group in
             defer { group.cancelAll() }
@@ -127,11 +129,18 @@ package struct Connector: Sendable {
                 return nil
             }
             var misses: [Answer] = []
+            var fallback: Answer?
             for _ in addresses {
                 guard let answers = try await group.next() ?? nil else { break }
-                if let last = answers.last, last.missReason == nil { return last }
-                misses += answers
+                guard let last = answers.last, last.missReason == nil else {
+                    misses += answers
+                    continue
+                }
+                // The answer decides for all nodes, so plain HTTP has to wait: another node may have a certificate error.
+                guard answers[0].isEncrypted, !last.isEncrypted else { return last }
+                fallback = fallback ?? last
             }
+            if let fallback, !misses.contains(where: \.isCertificateError) { return fallback }
             guard areWhole else { throw notFound(misses) }
             return nil
         }

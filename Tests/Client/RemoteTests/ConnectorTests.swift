@@ -60,6 +60,22 @@ struct ConnectorTests {
         }
     }
 
+    @Test("a node with a certificate error is not given a plain URL because another node answers over HTTP")
+    func certificateErrorOfOneNode() async throws {
+        let addresses = try ["a.example", "b.example"].map { try BrokerAddress($0, allowsInsecure: true) }
+        let (plainAnswers, plainHasAnswered) = AsyncStream.makeStream(of: Void.self)
+        let connector = Connector(
+            addresses, user: nil, ask: nil, say: { _ in },
+            knock: { url, _ in
+                if url.hasPrefix("http://b.") { return plainHasAnswered.finish() }
+                if url.hasPrefix("https://b.") { throw EndpointError.unreachable(url, reason: "connection refused") }
+                for await _ in plainAnswers {}
+                throw EndpointError.unreachable(url, reason: .certificate(.untrusted))
+            })
+        let failure = await #expect(throws: Connector.NotFound.self) { try await connector.find().urls }
+        #expect(failure?.description.contains("https://a.example:15671: its certificate is not trusted") == true)
+    }
+
     @Test("HTTPS is used if the certificate is trusted and names the host")
     func trusted() async throws {
         try await withServers { encrypted, plain in

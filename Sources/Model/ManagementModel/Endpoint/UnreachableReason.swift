@@ -20,6 +20,8 @@ package enum UnreachableReason: Hashable, Sendable {
         case clientCertificateRequired
         /// The broker does not know the CA of the client's certificate.
         case clientCertificateUntrusted
+        /// The broker has refused the client's certificate for another reason, for example because it has expired.
+        case clientCertificateRejected
         /// The client's private key does not belong to its certificate.
         case clientKeyMismatch
     }
@@ -39,6 +41,7 @@ extension UnreachableReason: CustomStringConvertible {
         case .certificate(.wrongHost): "its certificate is for another host"
         case .certificate(.clientCertificateRequired): "it requires a client certificate"
         case .certificate(.clientCertificateUntrusted): "it does not trust the client's certificate"
+        case .certificate(.clientCertificateRejected): "it rejects the client's certificate"
         case .certificate(.clientKeyMismatch): "the client's key does not match its certificate"
         case .other(let text): text
         }
