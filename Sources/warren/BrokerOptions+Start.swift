@@ -9,13 +9,15 @@ import WarrenServerTLS
 import WarrenTerminal
 
 extension BrokerOptions {
-    /// Starts the broker, and its management API if `--http-port` or `defaultHTTPPort` gives a port. With `tls` both get
-    /// a port with TLS too, or instead if `isTLSOnly`. If a port is in use, the error tells what to do.
+    /// Starts the broker, and its management API if `--http-port` or `defaultHTTPPort` gives a port. With `tls`, both
+    /// also listen on a TLS port, or only on that port if `isTLSOnly` is set.
+    ///
+    /// - Throws: ``Failure`` if the options conflict, a port cannot be opened or the data directory cannot be used.
     func start(
         defaultPort: Int, defaultHTTPPort: Int? = nil, defaultData: String? = nil, login: LoginOptions, tls: ServerTLS?,
         isTLSOnly: Bool = false, log: EventLog? = nil
     ) async throws -> RunningServices {
-        // --faults alone means nothing without other nodes.
+        // Faults can only be injected into a cluster.
         if faults, nodeCount == 1 { throw Failure("--faults requires a cluster: use --nodes 3", .usage) }
         let users = try login.users()
         OpenFiles.raiseLimit()
@@ -23,7 +25,8 @@ extension BrokerOptions {
         let path = ephemeral ? nil : data ?? defaultData
         let options = path.map { DataOptions(path: $0, sync: sync.mode, salvages: salvage) }
         var ports = chosenPorts
-        (ports.amqp, ports.http) = (amqpPort ?? defaultPort, httpPort ?? defaultHTTPPort)
+        ports.amqp = amqpPort ?? defaultPort
+        ports.http = httpPort ?? defaultHTTPPort
         if tls != nil { ports.addTLS(nodes: nodeCount, isOnly: isTLSOnly) }
         try ports.checkOverlap(nodes: nodeCount)
         do {

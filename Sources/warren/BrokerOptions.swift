@@ -63,7 +63,7 @@ struct BrokerOptions: ParsableArguments {
     )
     var salvage = false
 
-    /// For tests, which start thousands of brokers. Each start fills a segment with zeros.
+    /// A smaller size speeds up tests that start thousands of brokers, because each start fills a segment with zeros.
     @Option(
         name: .customLong("segment-size"), help: ArgumentHelp("Size of a journal segment, in KiB.", visibility: .hidden)
     )
@@ -77,8 +77,11 @@ struct BrokerOptions: ParsableArguments {
     /// The ports that the options name.
     var chosenPorts: BrokerPorts {
         var ports = BrokerPorts()
-        (ports.amqp, ports.http, ports.metrics) = (amqpPort, httpPort, metricsPort)
-        (ports.amqps, ports.https) = (tls.amqpsPort, tls.httpsPort)
+        ports.amqp = amqpPort
+        ports.http = httpPort
+        ports.metrics = metricsPort
+        ports.amqps = tls.amqpsPort
+        ports.https = tls.httpsPort
         return ports
     }
 
@@ -121,8 +124,13 @@ struct BrokerOptions: ParsableArguments {
         }
     }
 
-    /// No option: only the demo sets it. With few messages, frequent snapshots and packing cost little and save much memory.
+    /// Set only by the demo, not by an option. With few messages, frequent snapshots and packing cost little and save a
+    /// lot of memory.
     var holdsFewMessages = false
+
+    /// The limits of a node that ``holdsFewMessages``.
+    private static let smallQuorumLogBytes = 1 << 20
+    private static let smallMaxIdleBytes = 4 << 20
 
     var nodeCount: Int { nodes ?? 1 }
 
@@ -133,7 +141,8 @@ struct BrokerOptions: ParsableArguments {
             users: users, memoryLimit: memoryLimitMiB << 20, seed: .random(in: .min ... .max))
         node.segmentBytes = segmentKiB << 10
         if holdsFewMessages {
-            (node.quorumLogBytes, node.maxIdleBytes) = (1 << 20, min(4 << 20, node.memoryLimit / 16))
+            node.quorumLogBytes = Self.smallQuorumLogBytes
+            node.maxIdleBytes = min(Self.smallMaxIdleBytes, node.memoryLimit / 16)
         }
         node.memoryElsewhere = { [bodies = management.bodies] in bodies.bytes }
         if let log {
@@ -146,7 +155,7 @@ struct BrokerOptions: ParsableArguments {
         return (node, management)
     }
 
-    /// A message that tells who can log in from other machines; nil if they cannot connect.
+    /// A message that says who can log in from other machines; nil if they cannot connect.
     func access(of user: String?) -> String? {
         guard bind != "localhost", !ThisMachine.isSource(bind, of: nil) else { return nil }
         guard let user else {

@@ -72,7 +72,7 @@ struct CheckCommand: AsyncParsableCommand, Subcommand {
     func run() async throws {
         if let (question, node) = gate.question { return try await answer(question, about: node) }
         var endpoint: String?
-        // The label must not depend on whether the broker could be reached.
+        // The broker's label in the metrics must be the same whether or not the broker can be reached.
         let broker = remote.context ?? (remote.addresses + addresses).min().map(Self.withoutLogin) ?? "localhost"
         let check: Check
         do {
@@ -109,8 +109,10 @@ struct CheckCommand: AsyncParsableCommand, Subcommand {
         address.replacing(/(^|\/\/)(?!.*\/\/).*@/) { $0.1 }
     }
 
-    /// What ends a check in Nagios's format after an error; nil for any other command line. It goes by the words, because
-    /// they may be what is wrong, and Nagios would take the usual exit code 2 for a critical broker.
+    /// The Nagios report for a check that failed with an error; nil if the command line does not ask for that format.
+    ///
+    /// It inspects the raw arguments, because the error may be that they cannot be parsed. Nagios would interpret the
+    /// usual exit code 2 as a critical broker.
     static func nagiosReport(of error: any Error, arguments: [String]) -> NagiosReport? {
         let words = arguments.flatMap { $0.split(separator: "=", maxSplits: 1) }
         let asksForNagios = zip(words, words.dropFirst()).contains { $0 == "--format" && $1 == Format.nagios.rawValue }

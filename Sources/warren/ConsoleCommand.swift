@@ -49,7 +49,8 @@ struct ConsoleCommand: AsyncParsableCommand, ConsoleHost, Subcommand {
             return try end.get()
         }
         var settings = try display.settings(label: broker.data == nil ? "ephemeral" : nil)
-        (settings.isEmbedded, settings.copiesOwner) = (true, broker.identity)
+        settings.isEmbedded = true
+        settings.copiesOwner = broker.identity
         let log = EventLog.ofConsole()
         defer { log?.finish() }
         let running = try await ConsoleSession.beforeScreen(isEphemeral: broker.data == nil) {

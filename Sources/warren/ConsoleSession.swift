@@ -50,9 +50,10 @@ struct ConsoleSession {
         }
     }
 
-    /// Starts the broker of a console, or reads a password. Until the screen is open, the signals that are blocked for
-    /// the screen end the process: otherwise nothing could end a start that waits for ever. An ephemeral cluster must
-    /// be able to remove its directory, so there a signal waits.
+    /// Runs work before the screen opens, such as starting the embedded broker or reading a password.
+    ///
+    /// The signals that are blocked for the screen end the process during that time, because otherwise a start that
+    /// hangs could not be interrupted. An ephemeral cluster has to remove its directory, so its signals stay blocked.
     static func beforeScreen<Value>(isEphemeral: Bool, _ start: () async throws -> Value) async throws -> Value {
         guard Screen.isAvailable, !isEphemeral else { return try await start() }
         let hasStarted = DispatchSemaphore(value: 0)

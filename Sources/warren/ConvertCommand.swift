@@ -46,7 +46,8 @@ extension MessagesCommand {
                     readdressed.insert(plan.names.queue)
                 }
                 for plan in plans {
-                    // The result says so too, but is never printed if this run is killed after its last change.
+                    // The result also mentions this, but it is never printed if this run is killed after its last
+                    // change.
                     if plan.stage == .interrupted {
                         Main.standardError("\(plan.names.queue.name): resuming; \(ConversionResult.duplicates)".visible)
                     }
@@ -90,7 +91,7 @@ extension MessagesCommand {
             return plans
         }
 
-        /// A separate question, which `--yes` does not answer. Returns false if the plan needs none.
+        /// Asks a separate question that `--yes` does not answer. Returns false if the plan does not need it.
         private func confirmsReaddressing(_ plan: ConversionPlan) throws -> Bool {
             guard plan.readdressesMessages else { return false }
             let name = plan.names.queue.name
@@ -109,7 +110,7 @@ extension MessagesCommand {
             -> ConversionResult
         {
             try await StopSignals.run(
-                cleaningUpWithin: .seconds(15), else: "run the command again to finish the conversion"
+                cleaningUpWithin: StopSignals.cleanupTime, else: "run the command again to finish the conversion"
             ) {
                 let progress = MoveProgress()
                 let begin = ActionRecord(

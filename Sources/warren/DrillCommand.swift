@@ -89,7 +89,8 @@ struct DrillCommand: Subcommand {
                 valueName: "command"))
         var restartCommand: String?
 
-        /// The main command takes these options wherever they stand, so they can only be read through its group.
+        /// The main command consumes these options wherever they appear, so they can only be read through its option
+        /// group.
         @OptionGroup(visibility: .private) var remote: EndpointOptions
 
         @Option(help: ArgumentHelp("Duration of the end-to-end drill.", valueName: "seconds"))
@@ -146,7 +147,8 @@ struct DrillCommand: Subcommand {
         func run() async throws {
             let drills = names.isEmpty ? Drill.allCases : try names.map(Self.drill)
             var options = DrillOptions()
-            (options.duration, options.measuring) = (.seconds(duration), .seconds(measure))
+            options.duration = .seconds(duration)
+            options.measuring = .seconds(measure)
             options.seed = seed ?? options.seed
             let (target, endpoints) = try target()
             let scratch = ScratchCluster(options: options)
@@ -180,7 +182,9 @@ struct DrillCommand: Subcommand {
             environment[Credentials.userVariable] = nodes[0].user
             environment[Credentials.passwordVariable] = nodes[0].password
             var plan = RemoteTarget.Plan(nil, environment: environment)
-            (plan.urls, plan.allowsInsecure, plan.warn) = (management, remote.insecure, Main.warn)
+            plan.urls = management
+            plan.allowsInsecure = remote.insecure
+            plan.warn = Main.warn
             plan.tls = ClientTLSFiles(
                 authorities: nodes[0].tls?.authorities, certificate: nodes[0].tls?.certificate, key: nodes[0].tls?.key)
             let endpoints = try Failure.reading("--management") {

@@ -7,7 +7,7 @@ import WarrenRemote
 
 /// The options that name a remote broker.
 struct EndpointOptions: ParsableArguments {
-    /// What a command does to its broker. One that only reads takes the ``localBroker`` if no other is named.
+    /// How a command uses its broker. A command that only reads defaults to the ``localBroker``.
     enum Use { case reading, changing }
 
     static let localBroker = "http://127.0.0.1:15672"
@@ -79,7 +79,7 @@ struct EndpointOptions: ParsableArguments {
         if (certfile == nil) != (keyfile == nil) { throw ValidationError("use --certfile and --keyfile together") }
     }
 
-    /// The options with the addresses that stand without `--connect`.
+    /// The options with the addresses that were given as arguments, without `--connect`.
     func adding(_ words: [String]) throws -> EndpointOptions {
         if let word = words.first(where: { !BrokerAddress.isMeant(by: $0) }) {
             let isSubcommand = WarrenCommand.configuration.subcommands.contains { $0.name == word }
@@ -102,7 +102,7 @@ struct EndpointOptions: ParsableArguments {
         return try adding([Self.localBroker])
     }
 
-    /// What to write if a bare word was meant as a broker.
+    /// The advice for a user who may have meant a bare word as a broker.
     static func advice(_ word: String) -> String {
         "For a host with this name, use \(word):15672. For a context, use --context \(word)."
     }
@@ -148,9 +148,13 @@ struct EndpointOptions: ParsableArguments {
             plan.metricsName = "--metrics"
         }
         plan.allowsInsecure = plan.allowsInsecure || insecure
-        (plan.warn, plan.vhost) = (Main.warn, vhost ?? found?.vhost)
+        plan.warn = Main.warn
+        plan.vhost = vhost ?? found?.vhost
         if let cacertfile { plan.tls.authorities = cacertfile }
-        if let certfile { (plan.tls.certificate, plan.tls.key) = (certfile, keyfile) }
+        if let certfile {
+            plan.tls.certificate = certfile
+            plan.tls.key = keyfile
+        }
         if let found { plan.tunnel = try await Tunnel.open(found) }
         plan.password = try login.password()
         if plan.password == nil { plan.password = try await found?.password?.read(environment: environment) }
@@ -174,7 +178,7 @@ extension EndpointOptions {
         try await withTarget { target in
             let endpoint = target.endpoints[try await RemoteEndpoint.firstOverview(of: target.endpoints).place]
             do { return try await work(endpoint, target) } catch EndpointError.notFound(let object) {
-                // The API has answered, so what it lacks is something that the user has named.
+                // The API has answered, so the missing object is one that the user named.
                 throw Failure(EndpointError.notFound(object).message, .usage)
             }
         }

@@ -14,7 +14,7 @@ enum ExitStatus: Int32 {
     case notPermitted = 77
 }
 
-/// An error for the person at the terminal: what, where, what to do; and the exit code that goes with it.
+/// An error for the user, with its exit code. The description says what went wrong, where, and what to do.
 struct Failure: Error, CustomStringConvertible {
     let description: String
     let status: ExitStatus
@@ -24,7 +24,9 @@ struct Failure: Error, CustomStringConvertible {
         self.status = status
     }
 
-    /// Reads what the user has written at a place, such as an option. An error becomes one of usage that names the place.
+    /// Parses user input from a place such as an option.
+    ///
+    /// - Throws: A usage failure that names the place, if `read` throws.
     static func reading<Value>(_ place: String, _ read: () throws -> Value) throws(Failure) -> Value {
         do { return try read() } catch { throw Failure("\(place): \(error)", .usage) }
     }

@@ -11,7 +11,8 @@ struct HelpPage {
     static let amqp = "--amqp"
     static let metrics = "--metrics"
 
-    /// The help of the command that the parser's text is about. Any other text is returned as it is.
+    /// Adds the examples to a help text from the parser, and removes the unused options. Any other text is returned
+    /// unchanged.
     static func complete(_ text: String) -> String {
         let lines = text.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
         guard let usage = lines.first(where: { $0.hasPrefix("USAGE: warren ") }), text.hasPrefix("OVERVIEW:") else {
@@ -30,7 +31,7 @@ struct HelpPage {
         [examples.count == 1 ? "EXAMPLE:" : "EXAMPLES:"] + examples.flatMap { ["  # \($0.value)", "  \($0.key)"] }
     }
 
-    /// The entry of an option begins with two spaces, and goes on in lines that have more.
+    /// The first line of an option is indented by two spaces, and its continuation lines by more.
     private func droppingUnusedOptions(from lines: [String]) -> [String] {
         var isDropping = false
         return lines.filter { line in

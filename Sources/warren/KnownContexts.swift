@@ -32,7 +32,9 @@ struct KnownContexts {
         return broker
     }
 
-    /// The settings for a board without a console. Throws if the configuration has an error or no context.
+    /// The settings for listing all contexts without a console.
+    ///
+    /// - Throws: ``Failure`` if the configuration is invalid or has no contexts.
     func boardSettings() throws -> ConsoleSettings {
         if case .failure(let error) = file { throw Failure("\(error)", .usage) }
         guard !labels.isEmpty else { throw Failure("there are no contexts in \(try file.get().file)", .usage) }

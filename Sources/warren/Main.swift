@@ -30,13 +30,13 @@ enum Main {
             await run(command.value)
             ended.signal()
         }
-        // `dispatchMain` would let every signal through to this thread: the signals would end here, or in handlers of
-        // curses, and never reach the screen. So with a screen this thread only waits, with signals blocked.
+        // `dispatchMain` would unblock all signals on this thread, so they would be delivered here or to the handlers
+        // of curses, and never reach the screen. With a screen, this thread therefore only waits, with signals blocked.
         if opensScreen { ended.wait() } else { waitInDispatch(ended) }
     }
 
-    /// The parser gives the console's options to `WarrenCommand` wherever they stand, and a subcommand that lacks them
-    /// would run as if they were not there. So the subcommand parses the arguments once more, by itself.
+    /// The parser assigns the console's options to `WarrenCommand` wherever they appear, so a subcommand that lacks
+    /// them would silently ignore them. To catch that, the subcommand parses the arguments again on its own.
     private static func refuseForeignOptions(of command: any ParsableCommand.Type) throws {
         guard command != ConsoleCommand.self, let names = names(of: command, below: WarrenCommand.self), !names.isEmpty
         else { return }
@@ -70,8 +70,8 @@ enum Main {
         return nil
     }
 
-    /// The console reads a long list every few seconds and frees the last one. By default the allocator keeps an arena
-    /// for every thread, with the freed memory in it: with 10,000 queues 78 MiB instead of 56.
+    /// The console reads a long list every few seconds and frees the previous one. By default the allocator keeps the
+    /// freed memory in one arena per thread, which takes 78 MiB instead of 56 MiB with 10,000 queues.
     private static func keepMemorySmall() {
         warren_limit_arenas(2)
         // Frames and replies are below these sizes. Asking the system anew for their memory took a tenth of the CPU.
@@ -126,8 +126,7 @@ enum Main {
         exit(code == .validationFailure ? ExitStatus.usage.rawValue : code.rawValue)
     }
 
-    /// An error message without characters that control the terminal, line breaks excepted: a part of it may be the
-    /// broker's words.
+    /// An error message without terminal control characters, except line breaks. Parts of it may come from the broker.
     private static func visible(_ message: String) -> String {
         message.split(separator: "\n", omittingEmptySubsequences: false).map { String($0).visible }
             .joined(separator: "\n")
@@ -143,9 +142,9 @@ enum Main {
     static func standardOutput(_ text: String) { put(text + "\n", to: STDOUT_FILENO) }
 
     private static func put(_ text: String, to descriptor: Int32) {
-        let octets = Array(text.utf8)
+        let bytes = Array(text.utf8)
         // Ignore the result: if the reader has gone, there is nothing to do.
-        _ = octets.withUnsafeBytes { write(descriptor, $0.baseAddress, $0.count) }
+        _ = bytes.withUnsafeBytes { write(descriptor, $0.baseAddress, $0.count) }
     }
 }
 

@@ -177,7 +177,7 @@ struct MessagesCommand: Subcommand {
         @Option(help: EndpointOptions.unlockHelp) var unlock: [String] = []
         @OptionGroup(title: "The broker") var remote: EndpointOptions
 
-        /// The folder for safety copies; nil if none may be made.
+        /// The directory for safety copies; nil if none may be made.
         func safetyCopies(of target: RemoteTarget) -> String? {
             noCopy || target.context?.allowsCopies == false ? nil : Options.log.copies(of: target.name)
         }
@@ -194,7 +194,8 @@ struct MessagesCommand: Subcommand {
         @Option(help: ArgumentHelp("At most this many messages.", valueName: "number")) var count: Int?
         @OptionGroup var consent: Consent
 
-        /// No option: whether standard output is for the messages, so that the result goes to standard error.
+        /// Whether the messages are written to standard output, so that the result goes to standard error. This is not
+        /// an option.
         var printsMessages = false
 
         var remote: EndpointOptions { consent.remote }
@@ -219,8 +220,8 @@ struct MessagesCommand: Subcommand {
             if printsMessages { Main.standardError(line) } else { Main.standardOutput(line) }
         }
 
-        /// Asks, carries out the order that `make` gives for the vhost, and prints the result. Without `--vhost`, that is
-        /// `preferred`, or the context's, or `fallback`.
+        /// Asks for confirmation, carries out the order that `make` returns for the vhost, and prints the result. The
+        /// vhost is the first of `--vhost`, `preferred`, the context's vhost and `fallback`.
         func run(
             preferring preferred: String? = nil, otherwise fallback: String = "/", to other: RemoteTarget? = nil,
             in otherVhost: String? = nil,
@@ -232,7 +233,8 @@ struct MessagesCommand: Subcommand {
             }
             try await remote.withEndpoint { endpoint, target in
                 var order = make(remote.vhost ?? preferred ?? target.context?.vhost ?? fallback)
-                (order.selection, order.count) = (selection, count ?? order.count)
+                order.selection = selection
+                order.count = count ?? order.count
                 order.allowsConversion = consent.allowConversion
                 let brokers = [target] + (other.map { [$0] } ?? [])
                 order.safetyCopies = consent.safetyCopies(of: target)
@@ -257,7 +259,7 @@ struct MessagesCommand: Subcommand {
                     try await ask(plan, place: place)
                     tally = try await stoppable { [order, destination] in
                         try await carryOut(order, at: endpoint) { report in
-                            // After a question the broker may have changed.
+                            // The broker may have changed while the user was asked, so plan again.
                             let plan = yes ? plan : try await target.mover.plan(order, at: endpoint, to: destination)
                             return try await target.mover.move(plan, at: endpoint, to: destination, report: report)
                         }
@@ -289,8 +291,8 @@ struct MessagesCommand: Subcommand {
                 typing: notice.risksLoss ? order.from.name : nil, orFailWith: "no message was moved")
         }
 
-        /// Only the messages say where they will go, so they are read before the last question. If putting them back could drop
-        /// them, every question and check comes first instead.
+        /// Sends dead letters back. Their destinations are in their headers, so they are read before the last
+        /// confirmation. If requeueing them could drop them, all confirmations and checks come first instead.
         private func sendBack(_ order: MoveOrder, by mover: MessageMover, at endpoint: RemoteEndpoint, place: String)
             async throws -> MoveTally
         {
@@ -354,12 +356,12 @@ struct MessagesCommand: Subcommand {
             return tally
         }
 
-        /// Runs work that holds messages. A signal cancels it, so that they go back in good order.
+        /// Runs work that holds messages. A signal cancels it, so that they are requeued cleanly.
         private func stoppable(_ work: @escaping @Sendable () async throws -> MoveTally) async throws -> MoveTally {
-            // A limit on the size of files then fails the write, as a full disk does.
+            // With this signal ignored, exceeding a file size limit fails the write, as a full disk does.
             signal(SIGXFSZ, SIG_IGN)
             let risk = "up to \(MoveOrder.window.grouped) messages may be duplicated"
-            return try await StopSignals.run(cleaningUpWithin: .seconds(15), else: risk, work)
+            return try await StopSignals.run(cleaningUpWithin: StopSignals.cleanupTime, else: risk, work)
         }
 
         private func carryOut(
@@ -378,7 +380,7 @@ struct MessagesCommand: Subcommand {
     }
 }
 
-/// Shows the progress of a move now and then.
+/// Shows the progress of a move at regular intervals.
 final class MoveProgress: Sendable {
     private let line = ProgressLine()
     private let start = ContinuousClock.now

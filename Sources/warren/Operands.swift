@@ -13,7 +13,8 @@ struct Operands {
         _ words: [String], _ names: [String], more: Int = 0, at remote: EndpointOptions, for use: EndpointOptions.Use
     ) throws {
         let hasSpareWord = use == .changing && words.count > names.count
-        let beginsWithAddress = !remote.namesBroker && (hasSpareWord || words.first.map(Self.isAddress) == true)
+        let mayBeginWithAddress = hasSpareWord || words.first.map(Self.isAddress) == true
+        let beginsWithAddress = !remote.namesBroker && mayBeginWithAddress
         let addresses = max(words.count - names.count - more, beginsWithAddress ? 1 : 0)
         self.remote = try remote.adding(Array(words.prefix(addresses)), for: use)
         values = Array(words.dropFirst(addresses))

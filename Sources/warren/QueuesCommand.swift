@@ -143,7 +143,7 @@ struct QueuesCommand: Subcommand {
                 }
                 let queues = operands.values.map { QueueID(vhost: target.vhost ?? "/", name: $0) }.uniqued()
                 let risk = "a copy may have messages that are still in their queue"
-                try await StopSignals.run(cleaningUpWithin: .seconds(15), else: risk) { [broker] in
+                try await StopSignals.run(cleaningUpWithin: StopSignals.cleanupTime, else: risk) { [broker] in
                     let console = UnattendedConsole(
                         broker, actionLog: .standard(environment: ProcessInfo.processInfo.environment))
                     defer { console.close() }

@@ -52,8 +52,9 @@ struct RecordCommand: AsyncParsableCommand, Subcommand {
             }
             let writer = try RecordingWriter.create(file, limit: limit * 1_000_000)
             do {
-                try await StopSignals.run(cleaningUpWithin: .seconds(15), else: "the probe's queues stay for 5 minutes")
-                {
+                try await StopSignals.run(
+                    cleaningUpWithin: StopSignals.cleanupTime, else: "the probe's queues stay for 5 minutes"
+                ) {
                     try await record(target, with: writer)
                 }
             } catch is Interrupted {

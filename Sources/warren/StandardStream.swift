@@ -8,8 +8,8 @@ enum StandardStream {
 
     /// The path at which to read the file that the user has named.
     ///
-    /// Warren reads its files more than once, which a pipe does not allow. So standard input is replaced by a copy of itself,
-    /// in a file without a name.
+    /// Warren reads its files more than once, which a pipe does not allow. Standard input is therefore copied to an
+    /// unlinked temporary file, which then replaces it.
     static func path(toRead file: String) throws(Failure) -> String {
         guard file == name else { return file }
         let directory = try TemporaryDirectory()

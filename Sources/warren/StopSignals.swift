@@ -2,12 +2,16 @@ import Dispatch
 import Synchronization
 import WarrenPOSIX
 
-/// Signals, by default SIGTERM and SIGINT, as something to wait for, so that a stop is clean.
+/// Turns signals into events that can be awaited, so that the program can stop cleanly. The default signals are SIGTERM
+/// and SIGINT.
 final class StopSignals: @unchecked Sendable {
     private let sources: [any DispatchSourceSignal]
     private let stream: AsyncStream<Int32>
     private let send: AsyncStream<Int32>.Continuation
     private let isStarting = Mutex(false)
+
+    /// How long a command may take to requeue its messages or to delete its queues after a signal.
+    static let cleanupTime = Duration.seconds(15)
 
     /// From here on the signals no longer end the process by themselves.
     init(_ numbers: [Int32] = [SIGTERM, SIGINT]) {
@@ -15,27 +19,29 @@ final class StopSignals: @unchecked Sendable {
         sources = numbers.map { DispatchSource.makeSignalSource(signal: $0, queue: .global()) }
         for (number, source) in zip(numbers, sources) {
             signal(number, SIG_IGN)
-            source.setEventHandler { [weak self] in self?.came(number) }
+            source.setEventHandler { [weak self] in self?.received(number) }
             source.resume()
         }
     }
 
-    private func came(_ number: Int32) {
+    private func received(_ number: Int32) {
         if isStarting.withLock({ $0 }) { exit(0) }
         send.yield(number)
     }
 
-    /// Starts a broker. A signal meanwhile ends the process at once: a start may take long or wait for ever, and a journal
-    /// survives the end of the process at any moment. An ephemeral broker has no journal to read and a directory to remove:
-    /// there the signal waits.
+    /// Starts a broker. A signal during the start ends the process immediately, because a start may be slow or hang,
+    /// and the journal survives an exit at any moment. For an ephemeral broker the signal is deferred, because that
+    /// broker has no journal to read and has to remove its directory.
     func whileStarting<Value>(isEphemeral: Bool, _ start: () async throws -> Value) async rethrows -> Value {
         isStarting.withLock { $0 = !isEphemeral }
         defer { isStarting.withLock { $0 = false } }
         return try await start()
     }
 
-    /// Runs work that cleans up when it is cancelled. The first signal cancels it, and `Interrupted` is thrown after its
-    /// end. Another ctrl-c ends the program at once. So does a cleanup that takes too long; `risk` says what is left then.
+    /// Runs work that cleans up when it is cancelled. The first signal cancels it. A further ctrl-c, or a cleanup that
+    /// takes longer than `patience`, ends the program immediately and prints `risk`.
+    ///
+    /// - Throws: ``Interrupted`` once the work has ended after a signal, and otherwise the error of the work.
     static func run<Value: Sendable>(
         cleaningUpWithin patience: Duration, else risk: String, _ work: @escaping @Sendable () async throws -> Value
     ) async throws -> Value {

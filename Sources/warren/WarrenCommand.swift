@@ -2,7 +2,7 @@ import ArgumentParser
 import WarrenBasics
 import WarrenConfig
 
-/// `warren`: the list of subcommands. It has the options of the console, so that they may stand before a subcommand.
+/// `warren`: the list of subcommands. It also has the console's options, so that they may appear before a subcommand.
 struct WarrenCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "warren",
@@ -25,9 +25,11 @@ struct WarrenCommand: AsyncParsableCommand {
     @OptionGroup(visibility: .hidden) var broker: BrokerOptions
     @OptionGroup var display: DisplayOptions
 
-    /// Refuses a mistyped subcommand at the start of the arguments. The parser would complain of its options instead.
+    /// Rejects a mistyped subcommand at the start of the arguments. The parser would otherwise complain about its
+    /// options.
     static func checkSubcommands(in arguments: some Sequence<String>) throws {
-        var (command, path): (any ParsableCommand.Type, String) = (Self.self, "warren ")
+        var command: any ParsableCommand.Type = Self.self
+        var path = "warren "
         for word in arguments.drop(while: { $0 == "help" }) {
 
             let children = command.configuration.subcommands
@@ -41,7 +43,7 @@ struct WarrenCommand: AsyncParsableCommand {
                 throw Failure("there is no subcommand '\(word)'. \(advice)", .usage)
             }
             command = child
-            path = path + word + " "
+            path += word + " "
         }
     }
 }

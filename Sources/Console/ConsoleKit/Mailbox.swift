@@ -6,7 +6,7 @@ package final class Mailbox<Event: Sendable>: Sendable {
     private let contents = Mutex<(latest: Event?, events: [Event])>((nil, []))
     private let waker: Waker?
 
-    /// Without a waker, the reader must look for itself.
+    /// Without a waker, the reader has to poll with ``drain()``.
     package init(waker: Waker?) { self.waker = waker }
 
     package func post(_ event: Event) {
@@ -20,7 +20,8 @@ package final class Mailbox<Event: Sendable>: Sendable {
         waker?.wake()
     }
 
-    /// Removes and returns everything posted: the latest state first, so that answers find their objects.
+    /// Removes and returns everything that was posted. The latest state comes first, so that the other events find
+    /// their objects in it.
     package func drain() -> [Event] {
         contents.withLock { contents in
             defer { contents = (nil, []) }

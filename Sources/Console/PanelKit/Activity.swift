@@ -1,8 +1,8 @@
-/// Work of a panel that goes on while other panels are open, such as a move of messages.
+/// Work of a panel that continues while other panels are open, such as moving messages.
 package struct Activity {
     /// What happens when the user switches to another broker.
     package enum OnSwitch {
-        /// The work goes on, and the other broker's screen shows this line.
+        /// The work continues, and the other broker's screen shows this line.
         case goesOn(line: String)
         /// The switch is refused for this reason.
         case refuses(reason: String)

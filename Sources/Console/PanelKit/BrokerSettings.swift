@@ -1,6 +1,6 @@
 package import WarrenChanges
 
-/// What the command line and the configuration say of a broker, as far as panels need it.
+/// The settings from the command line and the configuration that panels need to know about a broker.
 package struct BrokerSettings: Sendable {
     /// Whether the broker runs in this process. The monitor knows that only while the broker answers.
     package var isEmbedded = false
@@ -12,11 +12,11 @@ package struct BrokerSettings: Sendable {
     package var probeName: String?
     /// The AMQP addresses for a dialog, given the address and the overview of the endpoint in use; nil if none is known.
     package var amqpAddress: @Sendable (_ endpoint: String, Overview?) -> String? = { _, _ in nil }
-    /// The log beside which copies of queues are kept; nil to offer none.
+    /// The action log, next to which safety copies of queues are stored; nil if no copies are offered.
     package var actionLog: ActionLog?
     /// Whether messages may be written to copies; the context can forbid that.
     package var allowsCopies = true
-    /// What tells this broker's copies from those of others, if its context or its address does not.
+    /// Distinguishes this broker's copies from those of other brokers, if its context or its address does not.
     package var copiesOwner: String?
 
     package init() {}

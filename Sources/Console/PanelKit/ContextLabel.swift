@@ -11,7 +11,7 @@ package struct ContextLabel: Hashable, Sendable {
     package var color: ContextColor?
     /// Whether the configuration names it. Otherwise it is the embedded broker, or that of `--connect`.
     package var isConfigured = false
-    /// Whether the configuration refuses every change of it.
+    /// Whether the configuration makes this context read-only.
     package var isReadOnly = false
     /// The user that the configuration names.
     package var user: String?
@@ -39,7 +39,7 @@ package struct ContextLabel: Hashable, Sendable {
         while others.contains(where: { $0.name == self.name }) { self.name += "+" }
     }
 
-    /// Whether a password that the user types may mend a failure.
+    /// Whether asking the user for a password may fix a failure.
     package func asksForLogin(after failure: EndpointError) -> Bool {
         if case .unauthorized = failure { !hasToken } else { failure == .passwordMissing }
     }
@@ -65,9 +65,9 @@ extension PanelContext {
 }
 
 extension EndpointError {
-    /// What has not begun if the tunnel of a context cannot be opened.
+    /// The subject of a ``notBegun(_:reason:)`` error when the tunnel of a context cannot be opened.
     package static let tunnel = "the tunnel"
-    /// A context names a user and no source of the password.
+    /// The error for a context that names a user but no source for the password.
     package static let passwordMissing = notBegun(
         "the login", reason: "no password is saved; Warren asks for it when you open the context")
 

@@ -41,7 +41,7 @@ package protocol Panel: Sendable {
 
     /// The actions that it adds to the common ones.
     static var actions: PanelActions { get }
-    /// What an action says that needs a target, if there is none.
+    /// The message for an action that needs a target when there is none.
     static var noTarget: String { get }
 
     /// The object that actions are about.
@@ -88,7 +88,7 @@ package protocol BackgroundPanel: Panel {
     mutating func afterAnswer(_ state: any PanelContext, hasSameLists: Bool)
     /// Runs after each event.
     mutating func afterEvent(_ state: any PanelContext) -> [PanelEffect]
-    /// Its work that goes on while other panels are open; nil if there is none.
+    /// Its work that continues while other panels are open; nil if there is none.
     static func activity(_ state: any PanelContext) -> Activity?
 }
 

@@ -1,7 +1,7 @@
 import WarrenChanges
 package import WarrenReports
 
-/// What a panel can read of the console. It cannot change any of it: for that it returns a ``PanelEffect``.
+/// A panel's read-only view of the console. To change something, the panel returns a ``PanelEffect``.
 package protocol PanelContext: Sendable {
     // MARK: The broker
 
@@ -31,7 +31,7 @@ package protocol PanelContext: Sendable {
     var clock: LocalClock { get }
     /// How much time the charts of the overview and of queues show.
     var chartSpan: ChartSpan { get }
-    /// Whether the selected object is worth a request of its own.
+    /// Whether the selection has stayed in place long enough to request the details of its object.
     var isSelectionResting: Bool { get }
 
     // MARK: The screen
@@ -40,7 +40,7 @@ package protocol PanelContext: Sendable {
     var panel: PanelID { get }
     var panelType: any Panel.Type { get }
     var panelSize: Size { get }
-    /// How many rows the panel has given up to status lines for the moment.
+    /// How many of the panel's rows are currently covered by status lines.
     var coveredRows: Int { get }
     /// The panel that was open before this one.
     var lastPanel: PanelID? { get }
@@ -56,16 +56,17 @@ package protocol PanelContext: Sendable {
     var problem: String? { get }
     /// Whether numbers are dimmed, because they are old or no endpoint answers.
     var showsOldFigures: Bool { get }
-    /// Whether several changes run and some are not sent yet, so that the run can be stopped.
+    /// Whether a bulk change still has unsent steps, so that it can be stopped.
     var hasWaitingBulk: Bool { get }
     /// A ticket that no earlier call of a panel has seen.
     var newTicket: Ticket { get }
 
-    /// The list of a panel; empty for a panel that is no list.
+    /// The list of a panel; empty for a panel that is not a list.
     subscript(panel: PanelID) -> ObjectList { get }
     /// The own state of a panel.
     subscript<Own: Panel>(type: Own.Type) -> Own { get }
-    /// The same console with another state of one panel, such as the one that a panel is about to return.
+    /// A copy of the console in which one panel has a different state, such as the state that the panel is about to
+    /// return.
     func with(_ panel: some Panel) -> any PanelContext
 
     /// The axis of a chart that ends at the time on the screen. With a subject, it leaves out the problems and changes of other objects.
@@ -133,7 +134,7 @@ extension PanelContext {
     /// The name of this state's broker.
     package var contextName: String { broker.context?.name ?? monitor.endpoint }
 
-    /// What the broker's events, mutes and recordings are filed under: its context, or its first address.
+    /// The name under which the broker's events, mutes and recordings are stored: its context, or its first address.
     package var brokerName: String {
         broker.context.flatMap { $0.isConfigured ? $0.name : nil } ?? liveMonitor.endpoints.min() ?? ""
     }

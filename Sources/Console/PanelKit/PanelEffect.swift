@@ -16,10 +16,10 @@ package enum PanelEffect: Sendable {
 
     // MARK: Changes of the broker
 
-    /// Asks before a change, and sends it after a yes.
+    /// Asks for confirmation, and then sends the change.
     case confirm(Mutation)
     case confirmAll(BulkDialog)
-    /// Sends a change without a question.
+    /// Sends a change without asking for confirmation.
     case send(Mutation)
     /// Ends a long change cleanly.
     case stop(Mutation.Job)
@@ -48,13 +48,13 @@ package enum PanelEffect: Sendable {
     case reset(PanelID)
     /// Selects an object once it is listed; nil stops waiting for one.
     case await(ObjectRef?, in: PanelID)
-    /// The panel has moved a selection of its own. Details are requested once it rests.
+    /// Reports that the panel has moved its own selection. Details are requested once the selection stops moving.
     case selectionMoved
 
     // MARK: Other work
 
     case monitor(MonitorCommand)
-    case request(any Request)
+    case request(any PanelRequest)
     /// Copies a text to the terminal's clipboard.
     case copy(String)
     /// Lets the user edit a body. The Messages panel gets the result.

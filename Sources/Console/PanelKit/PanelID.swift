@@ -19,7 +19,7 @@ package enum PanelID: String, CaseIterable, Sendable {
         }
     }
 
-    /// What one of its rows is; nil if it is no list.
+    /// What one of its rows is called; nil if the panel is not a list.
     package var noun: String? {
         switch self {
         case .overview, .failover, .messages: nil

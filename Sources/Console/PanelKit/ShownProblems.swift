@@ -6,7 +6,7 @@ package struct ShownProblems: Sendable {
     /// The alarms about a broker that answers, and their rows in the list of all problems.
     package let causes: [Verdict.Line]
     package let causeRefs: [ObjectRef]
-    /// Every problem by its row in that list. An effect is a line of its own there.
+    /// Every problem, keyed by its row in that list. Each effect of a problem has a row of its own.
     package private(set) var lines: [ObjectRef: Verdict.Line] = [:]
     private var byRow: [ObjectRef: [Problem]] = [:]
 
@@ -19,7 +19,7 @@ package struct ShownProblems: Sendable {
             for effect in line.effects { lines[effect.ref] = Verdict.Line(problem: effect) }
         }
         for problem in (verdict.alarms + verdict.notes).flatMap(\.problems) {
-            // A stream is in two lists, and all queues of a leak have it.
+            // A stream appears in two lists, and a queue leak applies to each of its queues.
             let subjects = problem.kind == .queueLeak ? problem.objects.filter { $0.type == .queue } : [problem.subject]
             let streams =
                 [.streamLag, .streamDuplicates].contains(problem.kind) ? [ObjectRef.stream(problem.subject.id)] : []
@@ -55,8 +55,21 @@ extension Row {
 }
 
 extension Problem.Severity {
-    package var role: ThemeRole { self == .critical ? .critical : self == .warning ? .warning : .text }
-    package var sign: String { self == .critical ? "✖" : self == .warning ? "▲" : "·" }
+    package var role: ThemeRole {
+        switch self {
+        case .critical: .critical
+        case .warning: .warning
+        case .info: .text
+        }
+    }
+
+    package var sign: String {
+        switch self {
+        case .critical: "✖"
+        case .warning: "▲"
+        case .info: "·"
+        }
+    }
 }
 
 extension BrokerObject {
@@ -83,7 +96,8 @@ extension Problem {
             ObjectID(vhost: subject.vhost, name: "\(kind.rawValue) of \(subject.type.rawValue) \(subject.name)"))
     }
 
-    /// The object on which keys work while the problem is selected. A leak of queues has only a pattern as its subject.
+    /// The object that actions apply to while the problem is selected. A queue leak has none, because its subject is a
+    /// name pattern.
     package var target: ObjectRef? {
         kind == .queueLeak ? nil : subject.ref ?? cause.clients.first.map { .connection($0.connection) }
     }

@@ -8,7 +8,7 @@ package struct SnapshotDocument: Encodable {
     }
 
     private var parts: [String: Part] = [:]
-    /// For each missing or incomplete part the reason.
+    /// The reason for each part that is missing or incomplete.
     private(set) var missing: [String: String]?
 
     /// Creates a document with the data that a panel shows.
@@ -41,7 +41,7 @@ package struct SnapshotDocument: Encodable {
         miss(name, sample.refusal?.message)
     }
 
-    /// Says why a part is missing or incomplete, unless that is said already; nil says nothing.
+    /// Records why a part is missing or incomplete. An earlier reason is kept, and nil records nothing.
     package mutating func miss(_ name: String, _ reason: String?) {
         guard let reason else { return }
         missing = [name: reason].merging(missing ?? [:]) { $1 }

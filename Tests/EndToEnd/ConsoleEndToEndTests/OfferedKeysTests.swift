@@ -1,10 +1,10 @@
-import WarrenManagementModel
-import WarrenPanelKit
-import WarrenTerminal
 import Testing
 import WarrenAMQPClient
+import WarrenManagementModel
 import WarrenMessages
 import WarrenMessagesModel
+import WarrenPanelKit
+import WarrenTerminal
 import WarrenTestSupport
 
 @testable import WarrenClusterPanels
@@ -293,7 +293,8 @@ private struct Walk {
 extension ConsoleState {
     /// Whether the screen shows the present.
     fileprivate var isLive: Bool {
-        past.shownTime == nil && !monitor.isPaused
-            && (panel != .failover || failover.frozen == nil && failoverTimeline(panelSize).isLive)
+        guard past.shownTime == nil, !monitor.isPaused else { return false }
+        guard panel == .failover else { return true }
+        return failover.frozen == nil && failoverTimeline(panelSize).isLive
     }
 }

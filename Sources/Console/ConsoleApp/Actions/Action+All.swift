@@ -1,5 +1,5 @@
 extension Action {
-    /// Every action, once.
+    /// Every action, without duplicates.
     static let all: [Action] = {
         KeyScope.all.flatMap(\.actions).uniqued()
     }()

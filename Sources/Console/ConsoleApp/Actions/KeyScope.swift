@@ -20,7 +20,7 @@ enum KeyScope: Hashable, Sendable {
     /// Whether an action applies here.
     func offers(_ action: Action) -> Bool { actions.contains(action) }
 
-    /// Its name for a person.
+    /// Its display name.
     var title: String {
         switch self {
         case .panel(let panel): panel.plural.capitalizedFirst

@@ -1,8 +1,8 @@
 import WarrenRecording
 
 extension ConsoleState {
-    /// The panels of features that this broker lacks. Tabs, menus, the help and completions leave them out; their keys
-    /// and commands still say why.
+    /// The panels for features that this broker lacks. They are left out of the tabs, menus, help and completions, but
+    /// their keys and commands still explain why they are unavailable.
     var hiddenPanels: [PanelID] {
         PanelID.allCases.filter { $0 != panel && $0.needs.contains { $0.isFeature && $0.refusal(self) != nil } }
     }

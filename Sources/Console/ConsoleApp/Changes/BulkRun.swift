@@ -5,7 +5,7 @@ import WarrenMessagesModel
 struct BulkRun: Sendable {
     let verb: String
     let total: Int
-    /// The undo that the run carries out; nil if it is no undo.
+    /// The undo that the run carries out; nil if it is not an undo.
     let undo: Undo?
     /// The changes not sent yet.
     var waiting: ArraySlice<Mutation>
@@ -41,23 +41,21 @@ struct BulkRun: Sendable {
         case .success(.moved(let tally, let order)) where tally.isComplete:
             moved = (moved?.tally.followed(by: tally) ?? tally, order)
         case .success(.moved(let tally, let order)):
-            (failed, firstError) = (
-                failed + 1, firstError ?? (undo == nil ? "\(order.from.name): " : "") + tally.words(order)
-            )
-            // The undo is offered again, and goes on where it has stopped.
+            let queue = undo == nil ? "\(order.from.name): " : ""
+            recordFailure(queue + tally.words(order))
+            // The undo is offered again, and resumes where it stopped.
             isRestored = tally.nextLine == nil
         case .success(.converted(let conversion)):
             let words = "\(conversion.names.queue.name): \(conversion.words)"
             if conversion.problem != nil {
-                (failed, firstError) = (failed + 1, firstError ?? words)
+                recordFailure(words)
             } else if !conversion.caveats.isEmpty {
                 caveats.append(words)
             }
         case .success: break
         case .failure(let error):
-            failed += 1
-            firstError = firstError ?? error.message
-            // Each further change would wait as long, and might be carried out at any later time.
+            recordFailure(error.message)
+            // Each further change would wait just as long, and the broker might still apply it at any later time.
             if error.leavesResultUnknown { stop(because: "the last result is unknown") }
             // The object was not restored. The next steps depend on it.
             if undo != nil, done == 1 || sent?.job != nil {
@@ -65,6 +63,11 @@ struct BulkRun: Sendable {
                 stop()
             }
         }
+    }
+
+    private mutating func recordFailure(_ message: String) {
+        failed += 1
+        firstError = firstError ?? message
     }
 
     /// The undo, once it has restored its object and all its steps were sent.

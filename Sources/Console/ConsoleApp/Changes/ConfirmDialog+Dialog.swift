@@ -18,7 +18,7 @@ extension ConfirmDialog: ConsoleDialog {
             state.status = .note("\(mutation.words.verb) \(mutation.words.title): cancelled")
             state.reopenForm(of: mutation)
         case .confirmed:
-            // A refusal of the broker brings back the form that led here.
+            // If the broker refuses the change, the form that led here opens again.
             if state.sentForm?.mutation == mutation { state.sentForm?.isAwaited = true }
             return state.send(confirmed)
         }
@@ -45,7 +45,7 @@ extension ConfirmDialog: ConsoleDialog {
             let reason = typingReason == .manyMessages ? "Many messages" : "No message count yet"
             let request = typingReason == .always ? "Type" : "\(reason): type"
             let name =
-                mutation.target.name == words.title || words.noun == "queue"
+                mutation.target.name == words.title || words.isAboutQueue
                 ? "the \(words.noun)'s name" : mutation.target.name
             lines += [.empty] + DialogLine.wrap("\(request) \(name) to confirm.", .warning, width)
             lines.append(.field("name", typedName, isFocused: focus == .name))

@@ -1,7 +1,7 @@
 import WarrenDrillModel
 
-/// Without a majority RabbitMQ reports a change as failed, and carries it out when the nodes return. So the console
-/// does not send it.
+/// Without a majority, RabbitMQ reports a change as failed but applies it when the nodes return. The console therefore
+/// does not send such changes.
 extension ConsoleState {
     /// The changes that repair a cluster.
     private static let repairs: Set<Action> = [.faultMenu, .restartNode]
@@ -14,10 +14,7 @@ extension ConsoleState {
     /// Why the cluster cannot change its definitions; nil if it can, or if the nodes are not known.
     var missingMajority: String? {
         let monitor = liveMonitor
-        // Before 4.3 a RabbitMQ may keep its definitions in Mnesia, which needs no majority.
-        guard let broker = monitor.capabilities,
-            broker.product == .warren || broker.product == .rabbitMQ && broker.isAtLeast(4, 3)
-        else { return nil }
+        guard monitor.capabilities?.needsMajorityForDefinitions == true else { return nil }
         let nodes = monitor.cluster.nodes
         if let name = monitor.overview.value?.node, monitor.endpoints.count == 1,
             [.cutOff, .minority].contains(monitor.cluster[name]?.state)
@@ -34,8 +31,16 @@ extension ConsoleState {
         guard action.isDangerous, !Self.repairs.contains(action) else { return nil }
         // A probe that runs can always be stopped.
         if action == .probe, liveMonitor.probe?.hasEnded == false { return nil }
-        // A node of Warren serves no request at all in a minority.
+        // A Warren node in a minority serves no requests at all.
         if Self.withoutMetadata.contains(action), monitor.capabilities?.product != .warren { return nil }
         return missingMajority
+    }
+}
+
+extension EndpointCapabilities {
+    /// Before 4.3, RabbitMQ may keep its definitions in Mnesia, which does not need a majority.
+    fileprivate var needsMajorityForDefinitions: Bool {
+        if product == .warren { return true }
+        return product == .rabbitMQ && isAtLeast(4, 3)
     }
 }

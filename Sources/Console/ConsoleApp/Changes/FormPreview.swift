@@ -16,7 +16,7 @@ extension Form {
 }
 
 extension ConsoleState {
-    /// Reads the preview of the open form: at once when the form opens, and later whenever the keys rest after a change.
+    /// Requests the preview of the open form when the form opens, and again whenever the user pauses after an edit.
     mutating func settlePreview() -> [Effect] {
         guard let form = dialog as? Form else {
             formPreview = nil
@@ -30,8 +30,8 @@ extension ConsoleState {
         return [.reread(ticket, mutation)]
     }
 
-    /// Whether the form has shown all that a confirmation of this change would, for long enough to be seen. Enter in a field
-    /// is not enough for a change that may delete messages.
+    /// Whether the form has shown everything that a confirmation of this change would, for long enough to be seen. If
+    /// the change may delete messages, Enter must be pressed on the submit button, not in a field.
     func hasPreviewed(_ mutation: Mutation, in form: Form) -> Bool {
         guard formPreview?.mutation == mutation, case .known(let radius)? = formPreview?.lookup else { return false }
         let age = now - radius.readAt

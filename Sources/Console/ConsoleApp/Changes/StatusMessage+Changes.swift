@@ -2,19 +2,19 @@ import WarrenChanges
 import WarrenMessagesModel
 
 extension StatusMessage {
-    /// Moves were killed before they ended.
+    /// The message for moves whose process was killed before they finished.
     static func interrupted(_ moves: [ActionRecord]) -> StatusMessage {
         StatusMessage(
             outcome: .failed,
             text: moves.map { $0.interruption { TextWidth.cutMiddle($0, 40) } }.joined(separator: "; "))
     }
 
-    /// A change is under way.
+    /// The message while a change is in progress.
     static func pending(_ mutation: Mutation) -> StatusMessage {
         StatusMessage(outcome: .pending, text: "\(mutation.words.inProgress) \(mutation.words.title) …")
     }
 
-    /// A change has ended. It says "accepted" unless the broker said more.
+    /// The message after a change has ended. It says "accepted" unless the broker reported more.
     static func finished(_ mutation: Mutation, _ result: Result<MutationResult, EndpointError>) -> StatusMessage {
         let what = "\(mutation.words.verb) \(mutation.words.title)"
         switch result {
@@ -35,8 +35,9 @@ extension StatusMessage {
                 outcome: deleted ? .accepted : tally.outcome,
                 text: "\(what): \(tally.words(order))\(deleted ? "; the queue was deleted" : "")")
         case .success(.converted(let conversion)):
+            let success: Outcome = conversion.caveats.isEmpty ? .accepted : .warning
             return StatusMessage(
-                outcome: conversion.problem != nil ? .failed : conversion.caveats.isEmpty ? .accepted : .warning,
+                outcome: conversion.problem == nil ? success : .failed,
                 text: "\(conversion.names.queue.name): \(conversion.words)")
         case .success(.accepted):
             return StatusMessage(outcome: .accepted, text: "\(what): accepted")
@@ -49,9 +50,10 @@ extension StatusMessage {
 }
 
 extension MoveTally {
-    /// A move of no message, or of fewer than were meant, is a warning.
+    /// Moving no messages, or fewer than were requested, is a warning.
     var outcome: StatusMessage.Outcome {
         if problem != nil || unsure > 0 { return .failed }
-        return isComplete && atRisk.isEmpty && (moved > 0 || isEstimate) ? .accepted : .warning
+        let mayHaveMovedAny = moved > 0 || isEstimate
+        return isComplete && atRisk.isEmpty && mayHaveMovedAny ? .accepted : .warning
     }
 }

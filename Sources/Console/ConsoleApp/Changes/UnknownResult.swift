@@ -1,18 +1,19 @@
 import WarrenChanges
 
-/// A change that was sent and not answered. RabbitMQ carries such a change out when its majority returns, however late,
-/// so the console shows it until the broker's state tells the result.
+/// A change that was sent but not answered. RabbitMQ applies such a change when its majority returns, however late that
+/// is, so the console shows it until the broker's state reveals the result.
 struct UnknownResult: Sendable {
     /// How often the broker is asked.
     static let checkInterval: Duration = .seconds(3)
-    /// A change that a cluster with a majority has not shown for this long has failed. RabbitMQ gives up after 60 s.
+    /// A change counts as failed if a cluster with a majority has not applied it for this long. RabbitMQ gives up after
+    /// 60 s.
     static let patience: Duration = .seconds(90)
 
     let mutation: Mutation
     let since: Duration
     /// When to ask next; nil while a request is in flight, and for a change without ``Mutation/evidence``.
     var nextCheck: Duration?
-    /// Since when every answer has said that the change is not there.
+    /// The time since which every check has found that the change was not applied.
     var absentSince: Duration?
 
     init(_ mutation: Mutation, at now: Duration) {
@@ -43,7 +44,7 @@ extension ConsoleState {
 
     /// Remembers a change that has ended without a result.
     mutating func watch(_ mutation: Mutation, after result: Result<MutationResult, EndpointError>) {
-        // A job reports what it has done by itself.
+        // A job reports its own result.
         guard case .failure(let error) = result, error.leavesResultUnknown, !mutation.onlyReads, mutation.job == nil
         else { return }
         unknownResults.append(UnknownResult(mutation, at: now))
@@ -63,7 +64,7 @@ extension ConsoleState {
         return effects
     }
 
-    /// The broker has shown whether a change is there; nil if it could not tell.
+    /// Records the result of a check. `isDone` is nil if the check was inconclusive.
     mutating func verified(_ mutation: Mutation, isDone: Bool?) -> [Effect] {
         guard let place = unknownResults.firstIndex(where: { $0.mutation == mutation }) else { return [] }
         var unknown = unknownResults[place]

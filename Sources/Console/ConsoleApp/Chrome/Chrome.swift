@@ -41,7 +41,7 @@ extension ConsoleState {
     /// The texts above the footer, the lowest first: the tour, the status message, and changes without an answer.
     func footnotes(on size: Size) -> [Footnote] {
         let unknown = unknownResultLine.map { Footnote($0, .warning, sign: ("?", .warning), hint: unknownResultHint) }
-        // On the lowest screens a move has no line of its own, so it takes the status message's.
+        // On the shortest screens a move has no line of its own, so it replaces the status message.
         if ChromeLayout(size).activity == nil, !isSnapshot,
             let words = activities.first(where: { $0.lineElsewhere != nil })?.line
         {

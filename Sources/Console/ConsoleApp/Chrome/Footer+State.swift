@@ -2,7 +2,8 @@ extension Footer {
     /// The keys that matter now: those of the dialog, or else the possible actions by their rank.
     init(_ state: ConsoleState, width: Int) {
         if let hints = state.dialog?.hints ?? state.opening.map({ _ in [("esc", "cancel")] }) {
-            // The hint that confirms a change stands far from those that ask for one, so a double click cannot hit both.
+            // The hint that confirms a change is placed far from the hints that start one, so that a double click
+            // cannot hit both.
             let yes = state.dialog?.preparesChange == true ? hints.filter { $0.key == "y" } : []
             self.init(left: hints.filter { $0.key != yes.first?.key }, right: yes, width: width)
             return

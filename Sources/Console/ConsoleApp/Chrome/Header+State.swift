@@ -15,7 +15,8 @@ extension Header {
         static let product = Brevity(rawValue: 8)
         static let user = Brevity(rawValue: 16)
 
-        /// The forms of the header, the longest first. The overview has product and user in the box of nodes too.
+        /// The variants of the header, the longest first. The product and the user can be dropped, because the overview
+        /// also shows them in its Nodes box.
         static let steps: [Brevity] = [
             [], .addresses, [.addresses, .details], [.addresses, .details, .words], [.addresses, .details, .product],
             [.addresses, .details, .words, .product], shortest,
@@ -26,7 +27,8 @@ extension Header {
     /// From this age on, even live data is shown with its age.
     static let oldAge: Duration = .seconds(10)
 
-    /// The broker at the left; its problems and the state of the data at the right. The longest form that fits.
+    /// Creates the longest header that fits. It shows the broker on the left, and its problems and the state of the
+    /// data on the right.
     init(_ state: ConsoleState) {
         let forms = Brevity.steps.lazy.map { Header(state, $0) }
         self = forms.first { $0.width <= state.size.columns } ?? Header(state, .shortest)
@@ -35,7 +37,7 @@ extension Header {
     private init(_ state: ConsoleState, _ brevity: Brevity) {
         let status = Self.status(state, brevity)
         var problems = Self.problems(state, brevity)
-        // The status is never cut: if there is too little room, the first problem is.
+        // The status is never truncated. If there is too little room, the first problem is truncated instead.
         let excess = Header(left: [], right: problems + [status]).width - state.size.columns
         if excess > 0, let first = problems.first?.text {
             problems[0].text = TextWidth.cutEnd(first, max(1, TextWidth.of(first) - excess))
@@ -49,7 +51,7 @@ extension Header {
         let context = state.settings.context.flatMap { $0.isConfigured ? $0 : nil }
         let address =
             brevity.contains(.details) ? String(monitor.endpoint.split(separator: "://").last ?? "") : monitor.endpoint
-        // The broker in this process has no address worth the room, so the product is its name.
+        // The address of the embedded broker is not worth the room, so the product name is shown instead.
         let ownName = state.isEmbedded && context == nil && brevity.contains(.details) ? broker?.productTitle : nil
         var pieces = [Piece(text: context?.name ?? ownName ?? address, role: .title)]
         if let context, let color = context.color {
@@ -86,15 +88,16 @@ extension Header {
         return pieces
     }
 
-    /// The nodes in trouble, and the other problems as counts. Green only if everything was checked, and lately.
+    /// The problems of nodes, followed by counts of the other problems. The result is green only if everything was
+    /// checked recently.
     private static func problems(_ state: ConsoleState, _ brevity: Brevity) -> [Piece] {
         let monitor = state.monitor
         let verdict = state.verdict
         let isShort = brevity.contains(.words)
         let ofNodes = verdict.alarms.flatMap(\.problems).filter { $0.subject.type == .node }
-        guard monitor.status == .live || monitor.status == .stale || monitor.cluster.isAsked && !ofNodes.isEmpty else {
-            return []
-        }
+        let isAnswering = monitor.status == .live || monitor.status == .stale
+        let knowsNodeProblems = monitor.cluster.isAsked && !ofNodes.isEmpty
+        guard isAnswering || knowsNodeProblems else { return [] }
         var pieces: [Piece] = []
         if let first = ofNodes.first, let severity = ofNodes.map(\.severity).max() {
             let name = TextWidth.cutMiddle(state.nodeNames.fit(state.brief(first), 26), 26)
@@ -116,9 +119,8 @@ extension Header {
         if verdict.notChecked.isEmpty, monitor.status == .live {
             return [Piece(text: isShort ? "✓ ok" : "✓ no problems", role: .good)]
         }
-        let text =
-            verdict.notChecked.contains(.notRead)
-            ? monitor.isRecorded ? "not checked" : "checking …" : "no problem seen"
+        let unreadText = monitor.isRecorded ? "not checked" : "checking …"
+        let text = verdict.notChecked.contains(.notRead) ? unreadText : "no problem seen"
         return isShort ? [] : [Piece(text: text, role: .dim)]
     }
 
@@ -142,11 +144,11 @@ extension Header {
             if state.monitor.isPaused || state.freshness.isFrozen {
                 return Piece(text: "paused" + (state.monitor.isPaused ? old : ""), role: .badge, isBadge: true)
             }
-            // The answers of single nodes stay live while the lists hang.
+            // Individual nodes keep answering while the lists hang, so the Failover panel stays live.
             let isLive =
                 state.monitor.cluster.hasHangingLists ? state.panel == .failover : state.monitor.status == .live
             guard isLive, !isStale else { return Piece(text: "▲ stale" + old, role: .warning) }
-            // Data that is seldom refreshed is old before it is stale.
+            // With a long refresh interval, data can be old without being stale.
             if let age, age >= oldAge { return Piece(text: "● live,\(old) old", role: .text) }
             let interval = brevity.contains(.details) ? "" : " " + Figures.interval(state.freshness.interval)
             return Piece(text: "● live" + interval, role: .good)

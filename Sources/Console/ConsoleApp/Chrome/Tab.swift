@@ -17,7 +17,7 @@ struct Tab {
         self.isOpen = isOpen
     }
 
-    /// The tabs that fit. The last one opens the menu of panels, and stands for an open panel that has no key.
+    /// The tabs that fit. The last tab opens the menu of panels, and also represents an open panel that has no key.
     ///
     /// Titles are never shortened. The least needed tabs are left out, but never the open one or the last one.
     static func all(_ state: ConsoleState, width: Int) -> [Tab] {

@@ -10,7 +10,7 @@ enum Command: Hashable, Sendable {
     case vhost(String)
     /// Switch to the broker of a context.
     case context(String)
-    /// Take this theme.
+    /// Switch to this theme.
     case theme(String)
     /// Refresh this often.
     case interval(Duration)
@@ -22,11 +22,11 @@ enum Command: Hashable, Sendable {
     case fault(Fault)
     /// Show the state at a time of day, in seconds since midnight.
     case goto(Int)
-    /// Quit without a question.
+    /// Quit without asking for confirmation.
     case quitNow
 }
 
-/// Why a line is no valid command, and what would be valid: whole sentences for the user.
+/// Explains in full sentences why a line is not a valid command, and what would be valid.
 struct CommandError: Error, Hashable, Sendable, CustomStringConvertible {
     var description: String
 

@@ -1,4 +1,4 @@
-/// The command line covers the footer, and its possible completions stand above it.
+/// The command line covers the footer, and its completions are shown above it.
 extension CommandPrompt: ConsoleDialog {
     package var hints: [KeyHint] { [] }
 

@@ -34,7 +34,7 @@ enum CommandTable {
         var meaning: String
     }
 
-    /// The commands that are no actions, or whose argument is not an object.
+    /// The commands that are not actions, or whose argument is not an object.
     static let withArgument = [
         Entry(name: "context", argument: .context, meaning: "switch to another configured broker"),
         Entry(name: "fault", argument: .fault, meaning: "inject a fault into a node or a link, or repair it"),
@@ -60,8 +60,10 @@ enum CommandTable {
         return (actions + withArgument).sorted { $0.name < $1.name }
     }()
 
-    /// The command with a name, a short name, or a beginning that no other command has. If all other matches begin with
-    /// the shortest one, that one is meant: `:del` is `:delete`, not `:delete-exchange`.
+    /// Finds a command by its name, its alias or an unambiguous prefix. If all matches begin with the shortest one,
+    /// that one is chosen: `:del` is `:delete`, not `:delete-exchange`.
+    ///
+    /// - Throws: ``CommandError`` if no command matches, or if the prefix is ambiguous.
     static func entry(named typed: String) throws(CommandError) -> Entry {
         let name = aliases[typed] ?? typed
         let found = entries.filter { $0.name.hasPrefix(name) }

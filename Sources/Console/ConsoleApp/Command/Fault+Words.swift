@@ -6,7 +6,7 @@ extension Fault {
     /// All verbs, in the order of completion.
     static let verbs = NodeFault.allCases.map(\.rawValue) + ["cut", "slow"]
 
-    /// Reads a typed fault; nil if the words are none.
+    /// Parses a typed fault; nil if the words do not describe one.
     init?(words: String) {
         let parts = words.split(whereSeparator: \.isWhitespace).map(String.init)
         guard let verb = parts.first else { return nil }

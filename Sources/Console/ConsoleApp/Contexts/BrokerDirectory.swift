@@ -21,8 +21,9 @@ package actor BrokerDirectory {
         accepted = [name]
     }
 
-    /// The broker of a context; nothing is sent to it yet. Throws ``EndpointError/notBegun(_:reason:)`` if it cannot be
-    /// opened; the next call tries again.
+    /// The broker of a context. No request is sent to it yet.
+    ///
+    /// - Throws: ``EndpointError/notBegun(_:reason:)`` if it cannot be opened. The next call tries again.
     package func broker(named name: String) async throws(EndpointError) -> ConsoleBroker {
         let opening = brokers[name] ?? Task { [open] in try await open(name, nil) }
         brokers[name] = opening
@@ -42,14 +43,14 @@ package actor BrokerDirectory {
         return await glance(at: name, with: &reader).map(\.broker)
     }
 
-    /// Takes glances at a context until the task is cancelled.
+    /// Reports a summary of a context periodically, until the task is cancelled.
     nonisolated func watch(_ name: String, report: @Sendable (Result<BrokerSummary, EndpointError>) -> Void) async {
         var reader = BrokerSummaryReader()
         while true {
             let result = await glance(at: name, with: &reader).map(\.glance)
             if Task.isCancelled { return }
             report(result)
-            // A login that has never worked is not repeated: its command may ask the user in a window each time, and
+            // A login that has never worked is not retried. Its password command may prompt the user each time, and
             // wrong passwords may lock the account.
             if case .failure(let error) = result, error.isAboutLogin, await !accepted.contains(name) { return }
             let pause = reader.pause(after: result)
@@ -57,7 +58,7 @@ package actor BrokerDirectory {
         }
     }
 
-    /// One glance at a context.
+    /// Reads one summary of a context.
     nonisolated func glance(
         at name: String, with reader: inout BrokerSummaryReader
     ) async -> Result<(broker: ConsoleBroker, glance: BrokerSummary), EndpointError> {

@@ -33,7 +33,8 @@ struct ContextOpening: Hashable, Sendable {
     var user: String?
 }
 
-/// Switching to another broker. A state belongs to one broker for ever: the runner shows another state.
+/// Switching to another broker. A state always belongs to the same broker, so the runner switches by showing a
+/// different state.
 extension ConsoleState {
 
     /// Switches to a context: at once if it is open, otherwise after it has answered.
@@ -56,7 +57,8 @@ extension ConsoleState {
         return [.openContext(ticket, name, login)]
     }
 
-    /// Work that must not go on unseen. A move may: every context shows its progress.
+    /// The work that must not continue out of sight, if any. A move may continue, because every context shows its
+    /// progress.
     private var reasonToStay: String? {
         if let run = bulkRun {
             return "\(run.verb) is at \(run.done) of \(run.total); wait, or press \(keyName(of: .back)) to stop it"
@@ -72,8 +74,8 @@ extension ConsoleState {
         StatusMessage(outcome: .pending, text: "Opening \(name) … esc stays on \(contextName)")
     }
 
-    /// Handles a key while a context is being opened. The user may have typed the key for either broker, so it reaches
-    /// neither.
+    /// Handles a key while a context is being opened. The user may have meant the key for either broker, so it is sent
+    /// to neither.
     mutating func press(_ key: Key, while opening: ContextOpening) -> [Effect] {
         let action = action(for: key)
         guard key == .escape || action == .quit || action == .suspend else {
@@ -103,7 +105,7 @@ extension ConsoleState {
         return []
     }
 
-    /// This state leaves the screen. It still gets the answers of its broker.
+    /// Takes this state off the screen. It still receives the answers of its broker.
     mutating func hide() -> [Effect] {
         _ = leavePast()
         closeDialog()
@@ -115,8 +117,7 @@ extension ConsoleState {
             + (panel == .contexts ? show(panelBeforeContexts) : [])
     }
 
-    /// This state comes onto the screen in place of another. It takes over only what belongs to the user and the
-    /// terminal.
+    /// Puts this state on the screen in place of another. It inherits only what belongs to the user and the terminal.
     mutating func appear(after other: ConsoleState) -> [Effect] {
         commandHistory = other.commandHistory
         know(other.settings.contexts)

@@ -10,14 +10,14 @@ extension ConsoleEvent {
     }
 }
 
-/// The effects that concern other brokers, and the call for problems.
+/// The effects that concern other brokers, and notifications about problems.
 extension Session {
     /// Opens a context and waits until it answers.
     func openContext(_ name: String, login: Login?, _ ticket: Ticket) {
         Task { [directory, mailbox] in mailbox.post(.contextOpened(ticket, await directory.reach(name, login: login))) }
     }
 
-    /// Rings the bell and runs the command, as far as the user wants them.
+    /// Rings the bell and runs the notify command, if the user has enabled them.
     func notify(_ notice: Notice) {
         guard let notify = broker.settings.notify else { return }
         if notify.ringsBell { screen?.ringBell() }

@@ -1,5 +1,7 @@
 /// A menu of actions with their keys, for users who do not know the keys yet.
 struct ActionMenu: ConsoleDialog {
+    private static let linesPerPage = 10
+
     let title: String
     let actions: [Action]
     var cursor = 0
@@ -10,7 +12,8 @@ struct ActionMenu: ConsoleDialog {
     static func onSelection(_ state: ConsoleState) -> ActionMenu? {
         guard let target = state.targetObject else { return nil }
         let own = state.keyScope.actions.filter { action in
-            // A fault hits the selected node. Following and marking a range arrange the list.
+            // A fault applies to the selected node. Following and marking a range apply to the list, not to the
+            // selection.
             if action == .faultMenu || action == .restartNode { return target.panel == .nodes }
             return action.needsSelection && action != .follow && action != .markRange
         }
@@ -34,8 +37,8 @@ struct ActionMenu: ConsoleDialog {
         if let chosen { return state.closeDialog { $0.perform(chosen) } }
         let place: Int? =
             switch key {
-            case .pageUp: max(0, cursor - 10)
-            case .pageDown: min(cursor + 10, actions.count - 1)
+            case .pageUp: max(0, cursor - Self.linesPerPage)
+            case .pageDown: min(cursor + Self.linesPerPage, actions.count - 1)
             case .home, "g": 0
             case .end, "G": actions.count - 1
             default: (key == "a" ? .down : key).move(cursor, inMenuOf: actions.count)
@@ -50,12 +53,13 @@ struct ActionMenu: ConsoleDialog {
 
     func draw(_ state: ConsoleState, _ canvas: inout Canvas) {
         let keys = actions.map { action in
-            let key = state.keyName(of: action)
+            let name = state.keyName(of: action)
+            guard let key = state.settings.keys.keys(of: action).first else { return name }
             // In a menu, Enter runs the line that has the focus.
-            if key == Key.enter.shortName { return "" }
+            if key == .enter { return "" }
             // The key of a tab does not say which panel it opens.
-            let isTab = PanelID.allCases.contains { $0.name == action.name } && !key.hasPrefix(":")
-            return isTab ? "\(key) \(action.name)" : key
+            let isTab = PanelID(rawValue: action.name) != nil
+            return isTab ? "\(name) \(action.name)" : name
         }
         let width = keys.map(TextWidth.of).max() ?? 0
         let lines = actions.enumerated().map { place, action in

@@ -35,7 +35,7 @@ struct ColumnMenu: ConsoleDialog {
         }
         if next.order != order || next.shown != shown {
             state.preferences.columns[state.panel.name] = next.order.filter(next.shown.contains).map {
-                columns[$0].title
+                columns[$0].id
             }
             state.list.firstColumn = 0
         }

@@ -15,7 +15,7 @@ extension ChoiceMenu {
             choose: { place, _ in [.pickVhost(vhosts[place])] })
     }
 
-    /// The orders of the open list; nil if the panel is no list.
+    /// The menu of the open list's sort orders; nil if the panel is not a list.
     static func sortOrders(_ state: ConsoleState) -> ChoiceMenu? {
         guard let keys = state.panel.listing?.sortKeys, !keys.isEmpty else { return nil }
         let order = state.wantedOrder

@@ -29,7 +29,9 @@ struct KeyFile {
     /// All keys of the file, in its order.
     private var bindings: [Binding] = []
 
-    /// The keys in a text; `file` is its name in errors. Throws all errors together.
+    /// Parses the text of a key file. `file` is the name to use in errors.
+    ///
+    /// - Throws: ``KeyFileErrors`` with all errors in the text.
     static func parse(_ text: String, file: String) throws(KeyFileErrors) -> KeyMap {
         var reader: KeyFile
         do throws(FileError) {
@@ -94,7 +96,7 @@ struct KeyFile {
             let own = binding.action
             for other in Action.all where other != own && map.keys(of: other).contains(binding.key) {
                 let places = own.places.filter(other.places.contains)
-                // Of two lines of the file the later one is reported.
+                // If two lines of the file conflict, only the later one is reported.
                 let isLater = bindings[position...].contains { $0.action == other && $0.key == binding.key }
                 guard !places.isEmpty, !isLater else { continue }
                 errors.append(

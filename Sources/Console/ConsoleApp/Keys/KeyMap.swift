@@ -15,7 +15,7 @@ package struct KeyMap: Sendable {
         "tree", "upgrade-fix", "upgrade-to", "user-permissions",
     ]
 
-    /// An action whose standard key has changed gives that key up wherever the user has bound it.
+    /// If the user has bound the new standard key of a moved action to something else, the user's binding wins.
     init(bindings own: [Action: [Key]]) {
         var bindings = own
         for action in Action.all where own[action] == nil && Self.movedActions.contains(action.name) {
@@ -27,11 +27,13 @@ package struct KeyMap: Sendable {
 
     func keys(of action: Action) -> [Key] { bindings[action] ?? action.defaultKeys }
 
-    /// The first of some actions that has a key.
+    /// The first of `actions` that is bound to a key.
     func action(for key: Key, among actions: [Action]) -> Action? { actions.first { keys(of: $0).contains(key) } }
 
-    /// The user's keys: those of the given file, else those of `$XDG_CONFIG_HOME/warren/keys.yaml` if it exists, else
-    /// the standard keys. Throws all errors in the file.
+    /// Loads the user's keys from `path`, or else from `$XDG_CONFIG_HOME/warren/keys.yaml`. Without either, it returns
+    /// the standard keys.
+    ///
+    /// - Throws: ``KeyFileErrors`` with all errors in the file.
     package static func load(path: String?, environment: [String: String]) throws(KeyFileErrors) -> KeyMap {
         let file: URL
         if let path {

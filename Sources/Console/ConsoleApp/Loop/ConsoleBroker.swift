@@ -20,7 +20,7 @@ package struct ConsoleBroker: Sendable {
     package var onTimeline: (@Sendable (_ isShown: Bool) -> Void)?
     /// Called after each frame, with the time that it took to draw.
     package var onFrame: (@Sendable (Duration) -> Void)?
-    /// Called after a purge that has kept a copy. The broker itself sees only a consumer, and no purge.
+    /// Called after a purge that kept a safety copy. The broker sees such a purge only as a consumer.
     package var onPurgeWithCopy: (@Sendable (_ vhost: String, _ queue: String) -> Void)?
 
     /// Called when the conversion of a queue begins and ends. The demo stops its clients meanwhile, as an operator would.

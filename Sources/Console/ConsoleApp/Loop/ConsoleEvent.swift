@@ -23,7 +23,7 @@ indirect enum ConsoleEvent: Sendable {
     case contextOpened(Ticket, Result<ConsoleBroker, EndpointError>)
     /// A change has ended.
     case performed(Mutation, Result<MutationResult, EndpointError>)
-    /// The broker shows a change whose result was unknown, or does not; nil if it cannot tell.
+    /// A change with an unknown result was checked. `isDone` is nil if the check was inconclusive.
     case verified(Mutation, isDone: Bool?)
     /// A request or a running change has news for its panel.
     case news([PanelEffect])

@@ -5,13 +5,13 @@ import WarrenMessagesModel
 
 /// One run of the console: waits for input and answers, passes them to the states, and draws one of these.
 ///
-/// Each broker has its own state, session and mailbox, and only input goes to the one on the screen. So no dialog, undo
-/// or late answer of one broker can reach another.
+/// Each broker has its own state, session and mailbox, and input goes only to the broker on the screen. A dialog, an
+/// undo or a late answer of one broker therefore cannot affect another.
 final class ConsoleLoop {
     /// How long to wait for running changes when quitting.
     private static let changeWait: Duration = .seconds(2)
-    /// How long to wait for a move, a drill or held messages. If messages that a move has sent are not confirmed, they remain in both
-    /// places. A drill must delete its queues.
+    /// How long to wait for a move, a drill or held messages when quitting. Messages whose move is not confirmed remain
+    /// in both places, and a drill has to delete its queues.
     private static let jobWait: Duration = .seconds(10)
     /// How long a frame waits for the monitor to sort the queues or to turn a page.
     private static let pageWait: Duration = .milliseconds(8)
@@ -101,7 +101,7 @@ final class ConsoleLoop {
         let deadline = ContinuousClock.now + (hasJob ? Self.jobWait : Self.changeWait)
         while all.contains(where: { $0.session.pendingChanges > 0 || $0.session.workers.isBusy }), .now < deadline {
             draw()
-            // A terminal that has gone says so at once, each time.
+            // After a hangup, every wait returns immediately. Sleep so that the loop does not spin.
             if screen.events(timeout: max(.zero, deadline - .now)).contains(.terminate(signal: SIGHUP)) {
                 Thread.sleep(forTimeInterval: 0.05)
             }
@@ -155,8 +155,8 @@ private final class OpenBroker {
         update(.tick)
     }
 
-    /// A remote broker is not polled until it appears again. The embedded one is: the question before quitting counts
-    /// its clients.
+    /// A remote broker is not polled while it is hidden. The embedded broker still is, because the confirmation before
+    /// quitting counts its clients.
     func hide() {
         for effect in state.hide() { session.run(effect, &state) }
         update(.tick)

@@ -15,12 +15,12 @@ package struct ConsoleOptions: Sendable {
     /// Where standard output and error go while the console owns the terminal, a file of mode 0600; `nil` discards
     /// them.
     package var outputLog: String?
-    /// Takes what the console sees of the broker that it starts on.
+    /// Records what the console sees of the broker that it starts on.
     package var recording: RecordingWriter?
-    /// Gets what the user must know and could not be shown any more, once the terminal is restored.
+    /// Called after the terminal is restored, with each warning that came too late to be shown on the screen.
     package var tellAfterwards: @Sendable (String) -> Void = { _ in }
 
-    /// Options. The action log has no default, because it is in the user's home directory.
+    /// The action log has no default, because it is in the user's home directory.
     package init(actionLog: ActionLog, panel: PanelID = .overview, outputLog: String? = nil) {
         self.actionLog = actionLog
         self.panel = panel

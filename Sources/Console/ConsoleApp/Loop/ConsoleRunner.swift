@@ -37,8 +37,12 @@ package struct ConsoleRunner {
         self.options = options
     }
 
-    /// Opens the screen, runs until the end, and restores the terminal in every case. Call it only once;
-    /// ``Screen/blockSignals()`` must have been called before any thread started. Blocks the calling thread.
+    /// Opens the screen and runs the console until it ends, blocking the calling thread. The terminal is always
+    /// restored.
+    ///
+    /// Call it only once. ``Screen/blockSignals()`` must have been called before any thread started.
+    ///
+    /// - Throws: ``ScreenError`` if the terminal cannot be opened.
     package func run() throws(ScreenError) -> End {
         let waker = try Waker()
         let screen = try Screen(options: Screen.Options(logPath: options.outputLog, hasMouse: true), waker: waker)
@@ -80,7 +84,7 @@ struct Session {
     let workers = Workers()
     /// The broker that has answered last after ``Effect/openContext(_:_:_:)``.
     var reached: ConsoleBroker?
-    /// The context that the state wants on the screen in its place.
+    /// The context to which the state has asked to switch.
     var wantedContext: String?
     /// The long changes that run. If cancelled, they end cleanly.
     var jobs: [Mutation.Job: Task<Void, Never>] = [:]
@@ -119,7 +123,7 @@ struct Session {
 
     /// Writes the new events, the recording and the preferences.
     mutating func save(_ state: inout ConsoleState, isLast: Bool = false) {
-        // Saving these waits for the disk, so it is done once the keys rest.
+        // Saving the preferences blocks on the disk, so it waits until the user stops typing.
         if isLast || state.now - state.inputAt >= ConsoleState.restTime, let old = savedPreferences.take() {
             state.savePreferences(since: old, to: PreferencesFile(beside: actionLog))
         }
@@ -150,7 +154,7 @@ struct Session {
         case .edit(let text, let isJSON):
             guard let screen else { return }
             let result = screen.lend { Editor.edit(text, isJSON: isJSON) }
-            // Before any other event, which would find the browser idle.
+            // Handle the result before any other event, which would find the message browser idle.
             update(&state, .edited(result))
             mailbox.post(.resize(screen.size))
         case .copy, .export, .save, .redraw, .suspend: terminalSession?.run(effect)
@@ -175,8 +179,8 @@ struct Session {
         Task { mailbox.post(.reread(ticket, await mutation.readAnew(endpoint))) }
     }
 
-    /// Logs the change, makes it, and logs its result. A change that cannot be logged is not made. Nor is one if the
-    /// endpoint in use is no longer the one shown.
+    /// Logs the change, makes it, and logs its result. The change is not made if it cannot be logged, or if the
+    /// endpoint in use is no longer the one on the screen.
     private func perform(_ mutation: Mutation, shownAs address: String) -> Task<Void, Never>? {
         let context = services
         let mailbox = mailbox
@@ -211,7 +215,7 @@ struct Session {
         }
     }
 
-    /// Stops the work on the broker, before the console ends. Changes that run still answer.
+    /// Stops the work on the broker before the console ends. Running changes still report their results.
     mutating func stop(_ state: inout ConsoleState) {
         if let probe = state.end() {
             // Stopping the probe deletes its queues.

@@ -16,22 +16,22 @@ package struct ConsoleSettings: Sendable {
     package var queues: QueuePageRequest
     /// The lock against changes of the endpoint; by default open, as for a broker on this machine.
     package var lock = Lock.open
-    /// How to tell of a problem that appears; nil not to look for any.
+    /// How to notify the user of a new problem; nil for no notifications.
     package var notify: Notify?
     /// How the broker is diagnosed.
     package var diagnosis = DiagnosisOptions()
     /// Whether a guided tour leads through the panels.
     package var hasTour = false
-    /// What to say until the first key.
+    /// The message that is shown until the first key is pressed.
     package var welcome: Welcome?
-    /// How far the person's clock is ahead of UTC, for times of the day.
+    /// The offset of the user's time zone from UTC, for showing times of day.
     package var utcOffset: Duration = .zero
     /// What each key does.
     package var keys = KeyMap.standard
     /// Errors in the user's key file: the first one is shown when the console opens.
     package var problems: [FileError] = []
 
-    /// Settings, by default of a console that may change the broker and lists the fullest queues first.
+    /// By default, the console may change the broker and lists the fullest queues first.
     package init(
         themes: ThemeLibrary, isReadOnly: Bool = false, label: String? = nil,
         queues: QueuePageRequest = .fullest()

@@ -35,7 +35,7 @@ package struct ConsoleState: PanelContext {
     /// The own state of each panel that has one.
     private var panels: [ObjectIdentifier: any Panel] = [:]
     package var dialog: (any Dialog)? { didSet { if dialog == nil { dialogPage = 0 } } }
-    /// Which part of a long question is shown.
+    /// Which page of a long dialog is shown.
     var dialogPage = 0
     @Indirect var formPreview: FormPreview?
     /// When the user last pressed a key, clicked, or came back from the editor.
@@ -59,7 +59,7 @@ package struct ConsoleState: PanelContext {
     @Indirect var others = OtherBrokers()
     /// The context that the user waits for; meanwhile keys do nothing.
     @Indirect var opening: ContextOpening?
-    /// Tells of problems that appear; nil if the user is not told of them, and while another broker is on the screen.
+    /// Notifies the user of new problems. Nil if notifications are off, and while another broker is on the screen.
     @Indirect var bell: Bell?
     /// The problems of the state on the screen.
     @Indirect package var problems = ShownProblems()
@@ -110,7 +110,7 @@ package struct ConsoleState: PanelContext {
     /// Where the keys apply now.
     var keyScope: KeyScope { list.opened == nil ? .panel(panel) : .detail(panel) }
 
-    /// The list of a panel; empty for a panel that is no list.
+    /// The list of a panel; empty for a panel that is not a list.
     package subscript(panel: PanelID) -> ObjectList {
         get { lists[panel, default: ObjectList(panel, type: panel.list)] }
         set { lists[panel] = newValue }
@@ -135,6 +135,9 @@ package struct ConsoleState: PanelContext {
         get { self[.queues] }
         set { self[.queues] = newValue }
     }
+
+    /// Whether the status message is the welcome message.
+    var showsWelcome: Bool { status != nil && status == settings.welcome?.status(self) }
 
     mutating func nextTicket() -> Ticket {
         lastTicket += 1

@@ -6,6 +6,9 @@ import WarrenConfig
 enum Editor {
     struct Failure: Error { let reason: String }
 
+    /// One week, which is effectively no limit.
+    private static let timeLimit = Duration.seconds(7 * 86_400)
+
     /// Lets the user edit a text in a file that only they can read. Blocks until the editor has ended.
     static func edit(_ text: [UInt8], isJSON: Bool) -> Result<[UInt8], Failure> {
         let folder = FileManager.default.temporaryDirectory.appending(path: "warren-\(UUID().uuidString)")
@@ -27,10 +30,11 @@ enum Editor {
     }
 
     private static func run(on file: URL) -> UserCommand.Failure? {
-        // The variable may have arguments, as "code --wait" has. No shell could continue an editor that ctrl-z has stopped.
+        // The variable may include arguments, as in "code --wait". SIGTSTP is ignored, because no shell could resume an
+        // editor that was stopped with ctrl-z.
         let script = #"trap '' TSTP; eval "exec ${VISUAL:-${EDITOR:-vi}}" '"$1"'"#
         let command = UserCommand(
-            words: ["/bin/sh", "-c", script, "sh", file.path(percentEncoded: false)], limit: .seconds(7 * 86_400),
+            words: ["/bin/sh", "-c", script, "sh", file.path(percentEncoded: false)], limit: timeLimit,
             hasTerminal: true, isOutputKept: false)
         let failure = Mutex<UserCommand.Failure?>(nil)
         let done = DispatchSemaphore(value: 0)

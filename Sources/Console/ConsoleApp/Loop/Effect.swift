@@ -21,13 +21,13 @@ indirect enum Effect: Hashable, Sendable {
     case edit([UInt8], isJSON: Bool)
     /// Write this table to a new file in the working directory; answer in the same way.
     case export(TableExport)
-    /// The same for the past that the console remembers.
+    /// Write the console's recent history to a new file; answer in the same way.
     case save(SavePast)
     /// Open this context and wait until it answers; answer with ``ConsoleEvent/contextOpened(_:_:)``.
     case openContext(Ticket, String, Login?)
     /// Put the state of this open context on the screen.
     case showContext(String)
-    /// Tell of problems: ring the bell, or run the user's command.
+    /// Notify the user of problems, with the bell or the user's command.
     case notify(Notice)
     /// Draw every cell again.
     case redraw
@@ -39,7 +39,7 @@ indirect enum Effect: Hashable, Sendable {
 
 /// A request of any type, as a part of an effect that tests can compare.
 struct AnyRequest: Hashable, Sendable {
-    let base: any Request
+    let base: any PanelRequest
 
     static func == (left: Self, right: Self) -> Bool { AnyHashable(left.base) == AnyHashable(right.base) }
     func hash(into hasher: inout Hasher) { hasher.combine(base) }

@@ -34,7 +34,7 @@ extension PanelID {
 
     var key: Key? { type.title.key }
 
-    /// Nil for a panel that is no list.
+    /// Nil for a panel that is not a list.
     var list: (any ListPanel.Type)? { Self.lists[self] }
 
     var listing: Listing? { list?.listing }
@@ -47,7 +47,7 @@ extension PanelID {
         [.overview, .queues, .exchanges, .connections, .channels, .nodes, .failover, .diagnosis, .events].contains(self)
     }
 
-    /// What it takes to open the panel.
+    /// The conditions for opening the panel.
     var needs: [Precondition] {
         var live = Precondition { $0.isReplay ? "not available in a recording" : nil }
         live.isFeature = true

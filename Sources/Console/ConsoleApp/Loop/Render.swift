@@ -16,13 +16,11 @@ extension ConsoleState {
         return canvas.frame
     }
 
-    /// The area of the open panel. It ends above the footnotes, so that its boxes stay whole. A low screen has no rows to
-    /// give, except to the welcome, which is the first thing that a user sees.
+    /// The area of the open panel. It ends above the footnotes, so that its boxes stay whole. On a short screen the
+    /// footnotes cover the panel instead, except for the welcome message, which is the first thing that a user sees.
     func panelArea(on size: Size) -> Rect {
         let layout = ChromeLayout(size)
-        guard layout.activity != nil || (status != nil && status == settings.welcome?.status(self)) else {
-            return layout.panel
-        }
+        guard layout.activity != nil || showsWelcome else { return layout.panel }
         let rows = footnotes(on: size).reduce(0) { $0 + $1.rowCount(on: size) }
         return layout.panel.top(layout.panel.rows + 1 - max(1, rows))
     }

@@ -17,7 +17,7 @@ struct ScreenFollower: Sendable {
         let detailed = state.isSelectionResting ? state.panel.list?.detailed(state) : nil
         let opened = detailed.flatMap { state.panel.list?.request($0, state) }
         if opened != detail { commands.append(.open(opened)) }
-        // A changed filter is sent at once; changed rows and charts when the selection rests.
+        // A changed filter is sent immediately. Changed rows and charts are sent once the selection stops moving.
         var shown = focus
         shown.filter = state.monitor.hasManyQueues ? queueFilter(state) : nil
         if state.past.shownTime == nil, state.isSelectionResting {
@@ -34,7 +34,7 @@ struct ScreenFollower: Sendable {
     /// The filter of the queues, also while it is typed; nil in other panels, which show totals of all queues.
     private func queueFilter(_ state: ConsoleState) -> QueueFilter? {
         guard state.panel == .queues else { return nil }
-        // A filter that only the broker's own page can answer waits for Enter: that page is expensive.
+        // A filter that only the broker can apply waits for Enter, because that request is expensive.
         if let field = state.typedFilter {
             guard state.list.filterError == nil, field.text.exact != focus.filter?.text.exact else {
                 return focus.filter
@@ -54,7 +54,8 @@ extension ConsoleState {
     /// The object whose charts are on the screen.
     fileprivate var openChart: ChartSubject? {
         if panel == .overview { return .overview }
-        // Small charts under a list fill from the polls: they are not worth a request for each selected row.
+        // The small charts under a list are filled by regular polling. They are not worth a request for each selected
+        // row.
         let hasPreview = panel == .queues && isTall
         guard let ref = list.opened ?? (hasPreview ? list.selection : nil) else { return nil }
         let subject = charts(of: ref).first?.subject

@@ -57,7 +57,8 @@ package struct Snapshot: Sendable {
             async throws(EndpointError) -> Sample<Page<Item>>
         {
             guard sample.value?.isWhole == false else { return sample }
-            var (items, number): ([Item], Int) = ([], 1)
+            var items: [Item] = []
+            var number = 1
             while true {
                 let page = try await read(number)
                 items += page.items
@@ -75,7 +76,7 @@ package struct Snapshot: Sendable {
         switch state.panel {
         case .queues:
             state.monitor.queues = try await complete(state.monitor.queues) { page throws(EndpointError) in
-                // The order of the names does not change between two pages.
+                // Sort by name, because that order is stable from one page to the next.
                 var request = QueuePageRequest(pageSize: EndpointCapabilities.largestPage, sort: .name, vhost: vhost)
                 request.page = page
                 return try await endpoint.queues(request)
@@ -98,12 +99,11 @@ package struct Snapshot: Sendable {
         return Snapshot(state: state, text: text)
     }
 
-    /// Asks the endpoints and draws a panel at a size. The first endpoint that answers is used.
-    /// Unless it `diagnoses`, the header counts no problems.
+    /// Reads the first endpoint that answers, and draws a panel at a size. If `diagnoses` is false, the header counts
+    /// no problems.
     ///
-    /// Throws the endpoint's error if none answers, or if it refuses the user or the data that the panel is about.
-    /// Throws ``EndpointError/timedOut(_:after:)`` if the answers do not come in time. If other data is refused, the
-    /// text shows that.
+    /// - Throws: The endpoint's error if no endpoint answers, or if it refuses the user or the panel's main data, and
+    ///   ``EndpointError/timedOut(_:after:)`` after `timeout`. If only other data is refused, the text says so.
     package static func capture(
         from endpoints: [PollingClient.Endpoint], settings: ConsoleSettings, size: Size,
         panel: PanelID = .queues, diagnoses: Bool = true, timeout: Duration = defaultTimeout
@@ -120,7 +120,7 @@ package struct Snapshot: Sendable {
         let start = client.now
         let polling = Task { await client.run() }
         let clock = Task {
-            // If this task is cancelled, the answers have arrived: there is nothing to end.
+            // This task is cancelled once the answers have arrived.
             guard (try? await Task.sleep(for: timeout)) != nil else { return }
             publish.finish()
         }
@@ -133,10 +133,11 @@ package struct Snapshot: Sendable {
             case .unreachable(let error), .refused(let error): throw error
             case .connecting, .live, .stale: break
             }
-            // On a large broker it takes long to read every suspect, so the text says how many are left.
-            let hasVerdict =
-                !diagnoses || state.problems.hasLooked
-                || client.now - start >= timeout / 3 && !state.problems.notChecked.contains(.notRead)
+            // Examining every suspect takes long on a large broker. After a third of the timeout, a partial verdict is
+            // enough, and the text says how many suspects are left.
+            let hasWaitedEnough = client.now - start >= timeout / 3
+            let acceptsPartialVerdict = hasWaitedEnough && !state.problems.notChecked.contains(.notRead)
+            let hasVerdict = !diagnoses || state.problems.hasLooked || acceptsPartialVerdict
             if state.isComplete(for: visible), hasVerdict {
                 let snapshot = Snapshot(of: state, settings: settings, size: size, panel: panel)
                 if let error = panel.type.refusal(snapshot.state) { throw error }

@@ -1,7 +1,7 @@
 import Foundation
 import WarrenConfig
 
-/// The user's side of a console, with the effects that need no broker: terminal, clipboard and working directory.
+/// Carries out the effects that need no broker: those on the terminal, the clipboard and the working directory.
 struct TerminalSession {
     let screen: Screen
     let mailbox: Mailbox<ConsoleEvent>
@@ -74,7 +74,8 @@ struct TerminalSession {
         }
         do throws(UserCommand.Failure) {
             _ = try await tmux(["load-buffer", "-w", "-"], input: text)
-            // `load-buffer -w` succeeds also if no clipboard is reached. That takes a terminal with the capability Ms.
+            // `load-buffer -w` succeeds even if it reaches no clipboard. Reaching one requires a terminal with the Ms
+            // capability.
             let client = try await tmux(["display-message", "-p", "#{client_name}"])
             let capabilities = client.isEmpty ? "" : try await tmux(["show-messages", "-T", "-t", client])
             return capabilities.contains(" Ms: (string)")
@@ -87,7 +88,7 @@ struct TerminalSession {
 }
 
 extension String {
-    /// What to call a text that is copied.
+    /// How a status message refers to a copied text.
     fileprivate var brief: String {
         utf8.count > 255 || contains(where: \.isNewline) ? "\(utf8.count.grouped) bytes of text" : self
     }

@@ -1,7 +1,7 @@
 import WarrenMessagesModel
 import WarrenRecording
 
-/// The way to the goal of a step, from any panel and any dialog.
+/// Guides the user to the goal of a step, from any panel and any dialog.
 extension Tour.Step {
     func goal(_ state: ConsoleState) -> String {
         switch self {
@@ -18,7 +18,8 @@ extension Tour.Step {
     func nextMove(_ state: ConsoleState) -> String {
         func press(_ action: Action) -> String { "press \(state.keyName(of: action))" }
         let hasMarks = state.feed?.log.marks.isEmpty == false
-        let action = isBrowsing(state) ? hasMarks ? .moveMessages : .markMessages : self.action
+        let browserAction: Action = hasMarks ? .moveMessages : .markMessages
+        let action = isBrowsing(state) ? browserAction : self.action
         if let dialog = state.dialog {
             // The tour must not confirm a change of another object.
             return state.lastAction == action && isAimed(state) ? move(in: dialog) : "press esc"
@@ -70,8 +71,11 @@ extension Tour.Step {
 
     /// Whether the action would hit the right object now.
     private func isAimed(_ state: ConsoleState) -> Bool {
-        if self == .crash || (self == .restart && state.panel == .failover) { return true }
-        return isBrowsing(state) || !state.actsOnMarks && state.targetObject.map { isTarget($0, state) } == true
+        if self == .crash { return true }
+        if self == .restart, state.panel == .failover { return true }
+        if isBrowsing(state) { return true }
+        guard !state.actsOnMarks, let target = state.targetObject else { return false }
+        return isTarget(target, state)
     }
 
     /// Whether the browser shows the dead letters, which it can send back itself.
@@ -121,7 +125,8 @@ extension Tour.Step {
             let isBegun = form.focused?.key == .queue && Tour.unbound.queue.hasPrefix(field.text)
             return isBegun ? "type \(Tour.unbound.queue)" : "press esc"
         }
-        return form.focus == form.cancel ? "press tab" : form.problem == nil ? "press enter" : "press esc"
+        if form.focus == form.cancel { return "press tab" }
+        return form.problem == nil ? "press enter" : "press esc"
     }
 
     private static func move(inMoveForm form: Form) -> String {
@@ -130,7 +135,8 @@ extension Tour.Step {
         {
             return form.focus == form.cancel ? "press tab" : "press enter"
         }
-        // With the right kind of target, another field is wrong: a new form is the shortest way.
+        // If the kind of target is already right, some other field is wrong. Starting a new form is then the quickest
+        // fix.
         guard form.fields[.target].text.isEmpty, form.fields[.targetType].chosen(Form.TargetType.self) != .origin else {
             return "press esc"
         }

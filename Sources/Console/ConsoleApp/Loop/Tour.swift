@@ -26,7 +26,8 @@ struct Tour: Sendable {
     /// The steps that are possible: a read-only console changes nothing, and a broker of one node cannot lose one.
     static func steps(_ state: ConsoleState) -> [Step] {
         guard !state.settings.isReadOnly else { return [] }
-        return Step.allCases.filter { ($0 != .crash && $0 != .restart) || state.liveMonitor.canLoseNode }
+        if state.liveMonitor.canLoseNode { return Step.allCases }
+        return Step.allCases.filter { $0 != .crash && $0 != .restart }
     }
 
     /// The step to do now; nil at the end. A node that is down comes first, because its queues cannot be repaired.
@@ -56,7 +57,8 @@ struct Tour: Sendable {
         lastChange.map { $0.action == action && now - $0.at < Self.effectTime } ?? false
     }
 
-    /// The object of the step, the first time that the open list has it. After that the selection is the user's again.
+    /// The row of the step's object, the first time that the open list contains it. After that, the tour leaves the
+    /// selection to the user.
     mutating func rowToSelect(_ state: ConsoleState) -> Int? {
         guard let step = step(state), step != aimed, state.dialog == nil, let row = step.row(state) else { return nil }
         aimed = step
@@ -102,7 +104,7 @@ extension MonitorState {
 }
 
 extension ConsoleState {
-    /// How long a status message stands above the tour's line.
+    /// How long a status message is shown above the tour's line.
     private static let statusTime: Duration = .seconds(5)
 
     /// The status message, until it expires.
@@ -113,12 +115,11 @@ extension ConsoleState {
         return statusLifetime.map { now - statusAt >= $0 } == true ? nil : status
     }
 
-    /// Nil for a message about something that still lasts.
+    /// How long the status message is shown; nil if it is about something that is still going on.
     private var statusLifetime: Duration? {
         guard let status, status.outcome != .pending else { return nil }
         // With a tour, the message takes a line from the panel.
         guard tour == nil else { return Self.statusTime }
-        let isWelcome = status == settings.welcome?.status(self)
-        return isWelcome || !unknownResults.isEmpty ? nil : status.lifetime
+        return showsWelcome || !unknownResults.isEmpty ? nil : status.lifetime
     }
 }

@@ -1,7 +1,7 @@
 import WarrenDrillModel
 
 extension ConsoleState {
-    /// The refresh intervals to choose from, seconds.
+    /// The refresh intervals to choose from.
     private static let intervals: [Duration] = [1, 2, 5, 10, 30].map(Duration.seconds)
 
     /// Performs an action while no dialog is open. If it is not possible here and now, the status message says why.
@@ -48,8 +48,8 @@ extension ConsoleState {
                 ? "the selected row stays in place" : "the selected row moves with the sort order")
     }
 
-    /// Lists the objects of a vhost, or of all vhosts. The old vhost's rows disappear and its open object is closed at
-    /// once, so that no action can hit the old vhost under the name of the new one.
+    /// Lists the objects of a vhost, or of all vhosts. The old vhost's rows are removed and its open object is closed
+    /// immediately, so that no action can affect the old vhost while the screen names the new one.
     mutating func pick(vhost: String?) -> [Effect] {
         guard vhost.exact != pageRequest.vhost.exact else { return [] }
         _ = leavePast()
@@ -120,10 +120,10 @@ extension ConsoleState {
         return "The broker runs in this process: \(clients) open and \(held) queued."
     }
 
-    /// Leaves a remote broker at once. A broker in this process ends or stops with the console, so the user is asked
+    /// Quits or suspends the console. An embedded broker stops with the console, so in that case the user is asked
     /// first.
     mutating func leave(_ way: LeaveQuestion.Way) -> [Effect] {
-        // A process that is stopped would keep the messages from their consumers, and then lose its connection.
+        // A suspended process would withhold the messages from their consumers, and then lose its connection.
         if way == .suspend, feed?.isHolding == true {
             status = .note("requeueing the held messages first; press \(keyName(of: .suspend)) again to suspend")
             return apply(stopReading())
@@ -134,8 +134,8 @@ extension ConsoleState {
         return []
     }
 
-    /// Ends the console's own work: no further change of several is sent. Returns the name of the probe that still
-    /// runs; nil if none does.
+    /// Ends the console's own work, so that no further step of a bulk change is sent. Returns the name of the probe
+    /// that is still running, if any.
     mutating func end() -> QueueID? {
         stopBulk()
         // The screen may show the past, before the probe was started.

@@ -6,8 +6,10 @@ extension ConsoleState {
     /// The table that draws the rows of a list.
     package func table(of list: ObjectList) -> Table<ObjectRow> {
         var table = Table(list.panel.listing?.columns ?? [], longestCells: list.longestCells)
-        (table.firstColumn, table.showsAllColumns) = (list.firstColumn, showsAllColumns)
-        (table.chosen, table.shorten) = (chosenColumns(of: list.panel), nodeNames.fit)
+        table.firstColumn = list.firstColumn
+        table.showsAllColumns = showsAllColumns
+        table.chosen = chosenColumns(of: list.panel)
+        table.shorten = nodeNames.fit
         if let order = list.order, let column = list.panel.listing?.sortKeys[order.key].column {
             table.sort = (column, order.isDescending)
         }
@@ -42,7 +44,7 @@ extension ConsoleState {
         guard let listing = panel.listing else { return [] }
         let isNumber = listing.sortKeys[key].column.map { listing.columns[$0].kind != .text } ?? false
         let isDescending = wantedOrder.flatMap { $0.key == key ? !$0.isDescending : nil } ?? isNumber
-        preferences.orders[panel.name] = Preferences.Order(by: listing.sortKeys[key].title, descending: isDescending)
+        preferences.orders[panel.name] = Preferences.Order(by: listing.sortKeys[key].id, descending: isDescending)
         return setOrder(ListOrder(key: key, isDescending: isDescending), of: panel)
     }
 

@@ -3,7 +3,8 @@ import WarrenChanges
 /// Several changes at once: those of all marked rows, and the steps of an undo.
 extension ConsoleState {
 
-    /// Opens the question before several changes. While others run it is refused: a second run would replace the first.
+    /// Opens the confirmation of a bulk change. This is refused while another one is running, because a second run
+    /// would replace the first.
     mutating func ask(_ question: BulkDialog) {
         guard let run = bulkRun else {
             dialog = question
@@ -14,7 +15,7 @@ extension ConsoleState {
             "\(question.button.lowercased()): wait, \(run.verb) is still at \(run.done) of \(run.total)\(stop)")
     }
 
-    /// Reads what the open question needs to know, once for each state of its switch.
+    /// Reads the side effects for the open bulk confirmation, once for each state of its switch.
     mutating func settleBulkDialog() -> [Effect] {
         guard var question = dialog as? BulkDialog, question.ticket == nil, case .pending = question.lookup,
             var all = question.mutations.first
@@ -27,7 +28,7 @@ extension ConsoleState {
         return [.reread(ticket, all)]
     }
 
-    /// Asks before the last change that can be undone is undone.
+    /// Asks for confirmation to undo the last change that can be undone.
     mutating func askUndo() {
         guard let undo = undoable.last else { return }
         list.keepSelection()
@@ -72,7 +73,7 @@ extension ConsoleState {
         return apply(next.willStart(self)) + [.perform(next)]
     }
 
-    /// Whether several changes run and some are not sent yet, so that the run can be stopped.
+    /// Whether a bulk change still has unsent steps, so that it can be stopped.
     package var hasWaitingBulk: Bool { bulkRun?.waiting.isEmpty == false }
 
     /// Stops after the change that is in flight.
@@ -81,8 +82,8 @@ extension ConsoleState {
         if let status = bulkRun?.status { self.status = status }
     }
 
-    /// Stops purges and deletions if the console has not run for long: the computer slept, or the user suspended the
-    /// console. The queues that are left may have filled since.
+    /// Stops purges and deletions after a long pause, because the computer slept or the user suspended the console. The
+    /// remaining queues may have filled up in the meantime.
     mutating func stopBulk(afterPause pause: Duration) {
         // An undo destroys nothing, and a queue without its bindings would get no messages: let it finish.
         guard pause > BlastRadius.maxAge, hasWaitingBulk, bulkRun?.undo == nil else { return }
@@ -111,7 +112,7 @@ extension BulkDialog: ConsoleDialog {
         let objectLines = objects.flatMap { DialogLine.wrap($0, .dim, width) }
         lines += objectLines
         if let typingReason {
-            // Near the top, where neither long plans nor many objects can push it off the screen.
+            // The request goes near the top, where a long plan or a long list of objects cannot push it off the screen.
             let sentenceLines = lines.count - objectLines.count
             let place = sentenceLines > Self.maxLinesAboveRequest ? 0 : sentenceLines
             let text = "\(typingReason): type \(mutations.count), the number of queues, to confirm."

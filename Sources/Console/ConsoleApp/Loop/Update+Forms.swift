@@ -17,19 +17,20 @@ extension ConsoleState {
     fileprivate mutating func submit(_ mutation: Mutation, of form: Form) -> [Effect] {
         let isChecked = SideEffects.areRuledOut(for: mutation.changes) || hasPreviewed(mutation, in: form)
         let effects = isChecked ? send(mutation) : confirm(mutation, followsForm: true)
-        // Without effects the console itself has refused, for example because its lock has closed.
+        // If there are no effects, the console itself refused the change, for example because the endpoint is locked
+        // again.
         sentForm = SentForm(form: form.refused(effects.isEmpty ? status?.text : nil, at: now), mutation: mutation)
         return effects
     }
 
-    /// The user has answered no to the question that followed a form. The form comes back with what was typed.
+    /// Reopens a form with what was typed, after the user has cancelled the confirmation that followed it.
     mutating func reopenForm(of mutation: Mutation) {
         guard let sent = sentForm, sent.mutation == mutation else { return }
         sentForm = nil
         dialog = sent.form.refused(nil, at: now)
     }
 
-    /// The change of a form has ended. Selects what it has created, or brings the form back with the reason of a
+    /// Handles the result of a form's change. It selects the created object, or reopens the form with the reason for a
     /// refusal.
     mutating func finishForm(of mutation: Mutation, _ result: Result<MutationResult, EndpointError>) {
         guard let sent = sentForm, sent.mutation == mutation else { return }
@@ -76,6 +77,6 @@ extension Form: ConsoleDialog {
 struct SentForm: Sendable {
     var form: Form
     let mutation: Mutation
-    /// Whether the user has pressed no key since. Otherwise a refusal must not take the screen.
+    /// Whether the user has pressed no key since submitting. Only then may a refusal reopen the form.
     var isAwaited = true
 }

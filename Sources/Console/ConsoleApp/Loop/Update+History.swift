@@ -3,22 +3,30 @@ import WarrenReports
 
 /// Going back and forward in time.
 extension ConsoleState {
+    /// A requested time may be this far outside the stored history.
+    private static let travelTolerance = Duration.seconds(5)
+
     /// The time on the screen: now, or that of an earlier state.
     package var viewedAt: Duration { playback?.position ?? past.shownTime ?? now }
 
     package func timeAxis(_ span: ChartSpan, about subject: String?) -> TimeAxis {
         let end = monitor.wallClock + viewedAt / .seconds(1)
         let clock = clock
-        // A problem that was there before the console did not begin when it was first seen.
+        // Problems that predate the console get no mark, because their real start is unknown.
         let older = Set(verdict.alarms.flatMap(\.problems).filter { !$0.isBeginKnown }.map(\.title))
-        let events = eventHistory.events.filter {
-            end - $0.time < span.length / .seconds(1) && $0.time <= end && $0.kind != .console && $0.level != .good
-                && !($0.kind == .problem && older.contains($0.subject))
-                && (subject == nil || $0.subject == subject || [.node, .alarm].contains($0.kind))
+        let events = eventHistory.events.filter { event in
+            let isInSpan = end - event.time < span.length / .seconds(1) && event.time <= end
+            guard isInSpan, event.kind != .console, event.level != .good else { return false }
+            if event.kind == .problem, older.contains(event.subject) { return false }
+            return subject == nil || event.subject == subject || [.node, .alarm].contains(event.kind)
         }
         let marks = events.map { event -> TimeAxis.Mark in
             let severity: Problem.Severity =
-                event.level == .critical ? .critical : event.level == .warning ? .warning : .info
+                switch event.level {
+                case .critical: .critical
+                case .warning: .warning
+                default: .info
+                }
             return (.seconds(end - event.time), severity == .info ? "•" : severity.sign, severity.role)
         }
         let isLive = !showsPast
@@ -44,8 +52,9 @@ extension ConsoleState {
     /// Shows the state of an earlier or later refresh.
     mutating func travel(_ step: Int) {
         guard let state = past.step(step, from: monitor) else {
-            return status = .note(
-                step < 0 ? "No older data" : playback == nil ? "Already live" : "End of the recording")
+            let noLaterData = playback == nil ? "Already live" : "End of the recording"
+            status = .note(step < 0 ? "No older data" : noLaterData)
+            return
         }
         stand(at: state)
     }
@@ -55,7 +64,8 @@ extension ConsoleState {
         past.close()
         let wanted = Duration(recorded: (time - monitor.wallClock) * 1_000)
         guard let first = past.moments.first?.state.time, let last = past.moments.last?.state.time else { return false }
-        guard time >= monitor.wallClock, wanted >= first - .seconds(5), wanted <= last + .seconds(5) else {
+        guard time >= monitor.wallClock, wanted >= first - Self.travelTolerance, wanted <= last + Self.travelTolerance
+        else {
             let ends = [first, last].map { clock.time(monitor.wallClock + $0 / .seconds(1)) }
             status = .note("Data is only available from \(ends[0]) to \(ends[1]).")
             return false
@@ -68,8 +78,11 @@ extension ConsoleState {
     /// Shows the last state of this time of day, in seconds since midnight on the user's clock.
     mutating func travel(toTimeOfDay seconds: Int) {
         let offset = settings.utcOffset / .seconds(1)
-        let end = monitor.wallClock + (past.moments.last?.state.time ?? now) / .seconds(1) + offset + 5
-        _ = travel(to: ((end - Double(seconds)) / 86_400).rounded(.down) * 86_400 + Double(seconds) - offset)
+        let latest = monitor.wallClock + (past.moments.last?.state.time ?? now) / .seconds(1)
+        let localEnd = latest + offset + Self.travelTolerance / .seconds(1)
+        let secondsPerDay = 86_400.0
+        let localMidnight = ((localEnd - Double(seconds)) / secondsPerDay).rounded(.down) * secondsPerDay
+        _ = travel(to: localMidnight + Double(seconds) - offset)
     }
 
     private mutating func stand(at state: MonitorState) {
@@ -86,7 +99,7 @@ extension ConsoleState {
         updateRows()
     }
 
-    /// Returns to the present; the result tells whether an earlier state was on the screen.
+    /// Returns to the present. The result is whether an earlier state was on the screen.
     mutating func leavePast() -> Bool {
         guard let state = past.leave() else { return false }
         stand(at: state)

@@ -17,7 +17,7 @@ extension ConsoleState {
             dialogPage += key == .pageDown ? 1 : -1
             return []
         }
-        // A key file may put the action that asks on `y`, and a key that is held down repeats.
+        // A key file may bind `y` to the action that opened the dialog. Holding that key down must not confirm it.
         if key == "y", dialog.takesYes, let action, (action.standIn(self) ?? action) == lastAction { return [] }
         if action == .redraw { return perform(.redraw) }
         if let own = dialog as? any ConsoleDialog { return own.handle(key, &self) }
@@ -26,7 +26,8 @@ extension ConsoleState {
 
     /// Records a ctrl-c, and returns whether it follows another one. The second always quits.
     private mutating func isSecondInterrupt(_ key: Key) -> Bool {
-        let isInterrupt = key == .control("c") && (dialog != nil || action(for: key) == .quit)
+        let closesOrQuits = dialog != nil || action(for: key) == .quit
+        let isInterrupt = key == .control("c") && closesOrQuits
         defer { interruptedAt = isInterrupt ? now : nil }
         guard isInterrupt, let interruptedAt else { return false }
         // While the question that the first ctrl-c opened is on the screen, there is no time limit for the second.
@@ -37,8 +38,8 @@ extension ConsoleState {
     /// Within this time after a ctrl-c that closed something, the next ctrl-c counts as the second.
     private static let interruptTime: Duration = .seconds(2)
 
-    /// Whether an input is a `y` that would confirm, but has arrived together with other keys. A terminal without
-    /// bracketed paste sends a pasted text so.
+    /// Whether an input is a `y` that would confirm a dialog, but arrived together with other keys. That is how a
+    /// terminal without bracketed paste sends pasted text.
     func isPastedYes(_ input: InputEvent, among inputs: [InputEvent]) -> Bool {
         input == .key("y") && dialog?.takesYes == true && inputs.count { if case .key = $0 { true } else { false } } > 1
     }

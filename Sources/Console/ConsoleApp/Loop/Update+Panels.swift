@@ -27,7 +27,7 @@ extension ConsoleState {
     }
 
     mutating func apply(_ effects: [PanelEffect]) -> [Effect] {
-        // The panel may have used `newTicket`.
+        // The panel may have used `newTicket`, so do not hand out that ticket again.
         if !effects.isEmpty { _ = nextTicket() }
         return effects.flatMap { apply($0) }
     }

@@ -10,8 +10,13 @@ extension ConsoleState {
     static let restTime: Duration = .milliseconds(250)
     /// How often the ages on the screen are updated.
     static let ageStep: Duration = .milliseconds(500)
-    /// What a key or a status message starts is over after this time.
+    /// Short timers that a key or a status message starts have expired after this time.
     private static let settlingTime: Duration = .seconds(6)
+
+    /// Slightly more than a second, so that a broker that answers every second causes no additional frames.
+    private static let secondsTick: Duration = .milliseconds(1_100)
+    /// The age of a problem is shown in seconds until it reaches this value.
+    private static let maxAgeInSeconds = 100.0
 
     /// Applies an event at a time of the monitor's clock, and returns the effects for the runner.
     mutating func update(_ event: ConsoleEvent, at now: Duration) -> [Effect] {
@@ -59,24 +64,23 @@ extension ConsoleState {
         return effects
     }
 
-    /// When the screen changes without an event: the runner sends a tick no later than then.
+    /// The next time at which the screen changes without an event. The runner sends a tick no later than that.
     var nextTick: Duration {
         let rested = (dialog is Form ? inputAt : selectedAt) + Self.restTime
         if rested > now { return min(now + Self.ageStep, rested) }
         guard isCalm, let sampledAt = freshness.sampledAt else { return now + Self.ageStep }
         let old = max(now + Self.ageStep, sampledAt + Header.oldAge)
-        // A little more than a second, so that an answer in each second is the only reason to draw.
-        return showsSeconds ? min(old, now + .milliseconds(1_100)) : old
+        return showsSeconds ? min(old, now + Self.secondsTick) : old
     }
 
-    /// Whether the panel has an age in whole seconds.
+    /// Whether the panel shows an age that changes every second.
     private var showsSeconds: Bool {
-        monitor.counted != nil || list.opened != nil
-            || [.overview, .diagnosis].contains(panel)
-                && verdict.alarms.contains { now / .seconds(1) - $0.problem.begin < 100 }
+        if monitor.counted != nil || list.opened != nil { return true }
+        guard [.overview, .diagnosis].contains(panel) else { return false }
+        return verdict.alarms.contains { now / .seconds(1) - $0.problem.begin < Self.maxAgeInSeconds }
     }
 
-    /// Whether nothing waits for a time, so that the screen needs to change only with the answers.
+    /// Whether no timer is running, so that the screen changes only when the broker answers.
     private var isCalm: Bool {
         let isIdle = now - max(inputAt, statusAt) > Self.settlingTime && dialog == nil && opening == nil
         let isLive = monitor.status == .live && !monitor.isPaused && past.shownTime == nil && playback == nil
@@ -120,10 +124,10 @@ extension ConsoleState {
         problems = ShownProblems(muting.verdict(monitor.problems, vhost: pageRequest.vhost))
     }
 
-    /// Whether the selected object is worth a request of its own.
+    /// Whether the selection has stayed in place long enough to request the details of its object.
     package var isSelectionResting: Bool { list.opened != nil || now - selectedAt >= Self.restTime }
 
-    /// Work after every event.
+    /// Updates the derived state and collects the due effects. It runs after every event.
     private mutating func settle() -> [Effect] {
         panelSize = panelArea(on: size).size
         list.settleWindow(height: listLayout.rowCount)
@@ -147,7 +151,8 @@ extension ConsoleState {
     private mutating func reread(_ ticket: Ticket, _ result: Result<BlastRadius, EndpointError>) -> [Effect] {
         let result = result.map { radius in
             var radius = radius
-            (radius.readAt, radius.statisticsInterval) = (now, monitor.capabilities?.statisticsInterval ?? .zero)
+            radius.readAt = now
+            radius.statisticsInterval = monitor.capabilities?.statisticsInterval ?? .zero
             return radius
         }
         if formPreview?.ticket == ticket { formPreview?.lookup = .init(result) }
@@ -180,7 +185,7 @@ extension ConsoleState {
         return effects + [.monitor(.refresh)]
     }
 
-    /// Follows a change that was made: closes what it has removed, and offers its undo.
+    /// Follows up on a successful change: closes the object that it removed, and offers its undo.
     mutating func conclude(_ mutation: Mutation) {
         if let ref = mutation.removes { close(ref) }
         if let undo = mutation.undo, !undo.steps.isEmpty {

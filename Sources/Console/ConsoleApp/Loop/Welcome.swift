@@ -1,4 +1,5 @@
-/// What a console on its own, empty broker says until the first key: the addresses, the login and the next step.
+/// The message that a console with an empty embedded broker shows until the first key: the addresses, the login and the
+/// next step.
 package struct Welcome: Sendable {
     private let addresses: [String]
     private let login: String

@@ -3,9 +3,9 @@ import WarrenChanges
 extension ConsoleState {
     /// The indices of the columns that the user has chosen, with the column of the names; nil without a choice.
     func chosenColumns(of panel: PanelID) -> [Int]? {
-        guard let titles = preferences.columns[panel.name], let columns = panel.listing?.columns else { return nil }
-        let chosen = titles.compactMap { title in columns.firstIndex { $0.title == title } }
-            .uniqued()
+        guard let saved = preferences.columns[panel.name], let listing = panel.listing else { return nil }
+        let columns = listing.columns
+        let chosen = saved.compactMap(listing.column(savedAs:)).uniqued()
         return columns.indices.filter { columns[$0].isName && !chosen.contains($0) } + chosen
     }
 
@@ -26,7 +26,7 @@ extension ConsoleState {
         var effects: [Effect] = []
         for panel in PanelID.allCases {
             guard let order = saved.orders[panel.name], let listing = panel.listing,
-                let key = listing.sortKeys.firstIndex(where: { $0.title == order.by })
+                let key = listing.sortKey(savedAs: order.by)
             else { continue }
             effects += setOrder(ListOrder(key: key, isDescending: order.descending), of: panel)
         }
@@ -51,5 +51,16 @@ extension ConsoleState {
         } catch {
             status = StatusMessage(outcome: .failed, text: "This setting could not be saved: \(error)")
         }
+    }
+}
+
+/// Preferences name columns and sort keys by their identifiers. Files from before version 0.4 name them by their titles.
+extension Listing {
+    fileprivate func column(savedAs name: String) -> Int? {
+        columns.firstIndex { $0.id == name } ?? columns.firstIndex { $0.title == name }
+    }
+
+    fileprivate func sortKey(savedAs name: String) -> Int? {
+        sortKeys.firstIndex { $0.id == name } ?? sortKeys.firstIndex { $0.title == name }
     }
 }

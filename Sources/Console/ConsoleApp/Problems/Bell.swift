@@ -1,13 +1,13 @@
 import WarrenConfig
 import WarrenReports
 
-/// Decides when to tell the user of problems. When they begin and end is decided by the diagnosis.
+/// Decides when to notify the user of problems. The diagnosis decides when problems begin and end.
 ///
-/// - A problem that was there before the console looked is not told.
-/// - A problem is told once, and again if it becomes critical or after it was gone for ``memory``.
-/// - Problems wait until no further one has appeared for one refresh, and are told together. One that has gone by then
-///   is not told.
-/// - At least ``minGap`` passes between two calls.
+/// - A problem that existed before the console connected is not reported.
+/// - A problem is reported once, and again if it becomes critical or returns after more than ``memory``.
+/// - New problems are collected until none has appeared for one refresh, and are then reported together. A problem that
+///   has ended by then is not reported.
+/// - At least ``minGap`` passes between two notifications.
 struct Bell: Sendable {
     /// A problem with the name of its context; nil for the broker on the screen.
     struct Call: Sendable {
@@ -16,10 +16,10 @@ struct Bell: Sendable {
     }
 
     private struct Source {
-        /// When its first log was seen.
+        /// When the broker's problems were first observed.
         let since: Duration
         var present: [Verdict.Line] = []
-        /// The problems that were told or were there before.
+        /// The problems that were already reported, or that existed before the console connected.
         var known: [Problem.Key: (severity: Problem.Severity, seenAt: Duration)] = [:]
 
         var waiting: [Verdict.Line] { present.filter { known[$0.problem.key]?.severity ?? .info < $0.severity } }
@@ -27,12 +27,14 @@ struct Bell: Sendable {
 
     static let memory: Duration = .seconds(5 * 60)
     static let minGap: Duration = .seconds(30)
-    /// A storm that does not end is told after this time.
+    /// If new problems keep appearing, they are reported after this time anyway.
     static let maxWait: Duration = .seconds(20)
-    /// A problem that was there before is found within this time.
+    /// The diagnosis finds a problem that already existed within this time after connecting.
     private static let firstLook: Duration = .seconds(90)
+    /// A reached limit has no known start. It counts as already existing if it is found this soon after connecting.
+    private static let limitGraceSeconds = 10.0
 
-    /// The line on the screen about the last call.
+    /// The status message about the last notification.
     var line: (call: Call, status: StatusMessage, wasShown: Bool)?
     /// The states of the broker and of the contexts that were looked at last.
     var seen: (revision: Int, answers: [Duration?]) = (-1, [])
@@ -41,17 +43,17 @@ struct Bell: Sendable {
     private var appeared: (first: Duration, last: Duration)?
     private var calledAt: Duration?
 
-    /// Nil if the user wants to be told nothing.
+    /// Nil if notifications are off.
     init?(_ notify: Notify?) { guard notify?.isOn == true else { return nil } }
 
-    /// Whether problems have appeared that are not told yet.
+    /// Whether there are new problems that have not been reported yet.
     var hasWaiting: Bool { appeared != nil }
 
     func isPresent(_ call: Call) -> Bool {
         sources[call.context]?.present.contains { $0.problem.key == call.line.problem.key } == true
     }
 
-    /// Takes the alarms that a broker has now.
+    /// Records the current alarms of a broker.
     mutating func observe(_ alarms: [Verdict.Line], on context: String?, at now: Duration) {
         var source = sources[context] ?? Source(since: now)
         let waited = Set(source.waiting.map(\.problem.key))
@@ -59,10 +61,11 @@ struct Bell: Sendable {
         source.known = source.known.filter { now - $0.value.seenAt <= Self.memory }
         source.present = alarms
         for line in source.waiting where !waited.contains(line.problem.key) {
-            // A limit has no age, and is found with the first lists.
-            let wasThere =
-                line.problem.begin < source.since / .seconds(1) + (line.problem.kind == .limitReached ? 10 : 0)
-            if sources[context] == nil || now - source.since < Self.firstLook && wasThere {
+            let grace = line.problem.kind == .limitReached ? Self.limitGraceSeconds : 0
+            let beganEarlier = line.problem.begin < source.since / .seconds(1) + grace
+            let existedBefore = beganEarlier && now - source.since < Self.firstLook
+            let isFirstObservation = sources[context] == nil
+            if isFirstObservation || existedBefore {
                 source.known[line.problem.key] = (line.severity, now)
             } else {
                 appeared = (appeared?.first ?? now, now)
@@ -76,7 +79,7 @@ struct Bell: Sendable {
         if sources.keys.contains(where: { $0 != nil }) { sources = sources.filter { $0.key == nil } }
     }
 
-    /// Returns the problems to tell now, the worst first. `refresh` is the time between two samples.
+    /// Returns the problems to report now, the worst first. `refresh` is the time between two samples.
     mutating func removeDue(at now: Duration, refresh: Duration) -> [Call] {
         guard let (first, last) = appeared, now - last > refresh + .seconds(1) || now - first >= Self.maxWait,
             calledAt.map({ now - $0 >= Self.minGap }) ?? true
@@ -85,7 +88,8 @@ struct Bell: Sendable {
             source.waiting.map { Call(context: context, line: $0) }
         }
         for call in calls { sources[call.context]?.known[call.line.problem.key] = (call.line.severity, now) }
-        (appeared, calledAt) = (nil, calls.isEmpty ? calledAt : now)
+        appeared = nil
+        if !calls.isEmpty { calledAt = now }
         return calls.sorted { $0.line.isWorse(than: $1.line) }
     }
 }
@@ -94,7 +98,7 @@ extension ConsoleState {
     /// A status message is not replaced by the line about a problem before it is this old.
     private static let statusReadingTime: Duration = .seconds(5)
 
-    /// Looks for problems that have appeared. Once their time has come, it tells of them.
+    /// Looks for new problems, and notifies the user of those that are due.
     mutating func ringBell() -> [Effect] {
         guard var bell = bell.take() else { return [] }
         look(&bell)
@@ -125,7 +129,7 @@ extension ConsoleState {
         }
     }
 
-    /// Says why the bell has rung, until that problem has gone. The result of a change comes first.
+    /// Shows why the bell rang, until that problem has ended. The result of a change takes precedence.
     private mutating func showLine(_ bell: inout Bell) {
         guard let line = bell.line else { return }
         guard bell.isPresent(line.call) else {

@@ -5,7 +5,7 @@ import WarrenReports
 
 /// Keeps the events of all brokers in `events.jsonl`, so that they survive a restart of the console.
 struct EventFile: Sendable {
-    /// A larger file becomes `events.jsonl.1`, in place of the one before.
+    /// Above this many bytes, the file is rotated to `events.jsonl.1`, replacing the previous one.
     private static let maxSize = 500_000
 
     private struct Line: Codable {

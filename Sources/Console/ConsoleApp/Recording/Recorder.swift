@@ -3,13 +3,15 @@ import WarrenChanges
 import WarrenRecording
 import WarrenReports
 
-/// Takes what a console has seen to the disk: its events, and the recording if there is one.
+/// Writes what a console has seen to disk: its events, and the recording if there is one.
 struct Recorder {
     /// Nil if events are not kept.
     var events: EventFile?
     var writer: RecordingWriter?
 
-    /// Writes what is new. A file that fails is given up, so each failure is thrown once.
+    /// Writes what is new.
+    ///
+    /// - Throws: If a file cannot be written. That file is not used again, so each failure is thrown only once.
     mutating func save(_ state: inout ConsoleState, isLast: Bool = false) throws {
         let news = state.eventHistory.takeUnsaved()
         if isLast { state.past.close() }
@@ -21,7 +23,7 @@ struct Recorder {
     }
 }
 
-/// Saves the past that a console has in its memory.
+/// Saves the history that a console has in memory.
 struct SavePast: Hashable, Sendable {
     let past: StateHistory
     let events: [LoggedEvent]

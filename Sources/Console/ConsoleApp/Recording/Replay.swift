@@ -1,9 +1,11 @@
 import WarrenRecording
 import WarrenReports
 
-/// Where a replay stands, and how it moves.
+/// The position and speed of a replay.
 struct Playback: Sendable {
     static let speeds = [1, 4, 16, 64]
+    /// How often a replay is redrawn while there is no input.
+    static let frameInterval = Duration.milliseconds(200)
 
     var position: Duration
     var speed = 1
@@ -38,7 +40,7 @@ extension ConsoleState {
                 + "\(keyName(of: .future)) step, :goto TIME, :events")
     }
 
-    /// Moves a replay on by the time that has passed.
+    /// Advances a replay by the time that has passed.
     mutating func play(for span: Duration) {
         guard var playback, playback.isPlaying, span > .zero, let end = past.moments.last?.state.time else { return }
         playback.position = min(playback.position + span * playback.speed, end)
@@ -62,7 +64,7 @@ extension Recording {
         while true {
             screen.draw(state.render(screen.size))
             var events: [ConsoleEvent] = []
-            for input in screen.events(timeout: .milliseconds(200)) {
+            for input in screen.events(timeout: Playback.frameInterval) {
                 if case .terminate(let signal) = input { return .signal(signal) }
                 events.append(terminalSession.event(for: input))
             }

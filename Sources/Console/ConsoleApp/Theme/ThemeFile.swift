@@ -9,9 +9,9 @@ import Yams
 ///   title: { fg: "#ffffff", bold: true }
 /// ```
 ///
-/// Every role of ``ThemeRole`` without a fallback must be there with `fg`; `bg` is that of `text` where it is left out,
-/// and the flags are false. Anything else in the file is an error that names the line and the field. The theme's name
-/// is the file's; files of earlier versions also have a `name`, which is not read.
+/// Every ``ThemeRole`` without a fallback must be present and have `fg`. `bg` defaults to the background of `text`, and
+/// the flags default to false. Anything else in the file is an error that names the line and the field. The theme is
+/// named after the file. Files from earlier versions also have a `name`, which is ignored.
 struct ThemeFile {
     private let file: YAMLFile
 

@@ -23,8 +23,8 @@ package struct ThemeLibrary: Sendable {
     /// Loads the themes with the requested one first: a name, or a path (anything with a slash or ending in `.yaml`).
     /// `nil` requests the first built-in one. An own theme replaces a built-in one with the same name.
     ///
-    /// Throws a ``FileError`` if the requested theme does not exist or is not valid; errors in other files are in
-    /// ``problems``.
+    /// - Throws: ``FileError`` if the requested theme does not exist or is invalid. Errors in other files are collected
+    ///   in ``problems``.
     package init(wanted: String?, environment: [String: String]) throws(FileError) {
         isFirstRequested = wanted != nil
         themes = try Self.builtIn()
@@ -58,7 +58,7 @@ package struct ThemeLibrary: Sendable {
 
     private mutating func loadOwn(_ environment: [String: String]) {
         guard let folder = YAMLFile.folder(environment)?.appending(path: "themes") else { return }
-        // No such folder: no own themes.
+        // If the directory does not exist, the user has no themes.
         let files = (try? FileManager.default.contentsOfDirectory(at: folder, includingPropertiesForKeys: nil)) ?? []
         for file in files.sorted(by: { $0.path < $1.path }) where ["yaml", "yml"].contains(file.pathExtension) {
             do throws(FileError) {

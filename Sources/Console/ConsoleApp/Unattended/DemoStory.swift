@@ -14,7 +14,7 @@ package struct DemoStory {
     private static let patience = Duration.seconds(300)
     /// How much history the charts of the overview have.
     private static let timeBeforeOverview = Duration.seconds(15)
-    /// How much of the timeline the picture has before the crash and after it, milliseconds.
+    /// How much of the timeline the picture shows before and after the crash, in milliseconds.
     private static let timeBeforeCrash = 3_000.0
     private static let timeAfterCrash = 6_000.0
     /// With fewer nodes, a crash leaves no majority.

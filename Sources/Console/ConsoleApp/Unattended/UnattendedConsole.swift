@@ -2,8 +2,8 @@ package import WarrenChanges
 import WarrenDrillModel
 import WarrenMessagesModel
 
-/// A console without a terminal, for `warren queues` and for the demo's story. Its changes take the same way as those of a key:
-/// the same checks, consequences, safety copies and action log.
+/// A console without a terminal, for `warren queues` and for the demo's story. Its changes follow the same path as
+/// those made with a key, with the same checks, side effects, safety copies and action log.
 ///
 /// ```swift
 /// let console = UnattendedConsole(broker, actionLog: log)
@@ -36,7 +36,7 @@ package final class UnattendedConsole {
     private var session: Session
     private let polling: Task<Void, Never>
     private let patience: Duration
-    /// The end of the last change that was sent; nil while it runs.
+    /// The result of the last change that was sent; nil while it is running.
     private var result: Result<MutationResult, EndpointError>?
 
     /// Begins to poll a broker.

@@ -10,17 +10,20 @@ package struct ChromeLayout: Hashable, Sendable {
     package let tabs = 1
     /// The area of the panel.
     package let panel: Rect
-    /// The panel's lower border, which also tells of work that goes on; nil on a low screen.
+    /// The row of the panel's lower border, which also shows running work; nil on a short screen.
     package let activity: Int?
     /// The result of the last change.
     package let status: Int
-    /// The keys.
+    /// The row of the key hints.
     package let footer: Int
+
+    /// Shorter screens have no row for running work.
+    private static let minRowsForActivity = 16
 
     package init(_ size: Size) {
         footer = size.rows - 1
         status = size.rows - 2
-        activity = size.rows >= 16 ? status - 1 : nil
+        activity = size.rows >= Self.minRowsForActivity ? status - 1 : nil
         panel = Rect(column: 0, row: 2, columns: size.columns, rows: status - 2)
     }
 }

@@ -9,7 +9,7 @@ package struct Footer {
     package let right: [KeyHint]
     private let width: Int
 
-    /// Keeps all of `right`, and the first of `left`, of which it reads no more than it needs.
+    /// Keeps all hints of `right`, and as many of `left` as fit. The rest of `left` is never evaluated.
     package init(left: some Sequence<KeyHint>, right: [KeyHint] = [], width: Int) {
         var room = width - 2 - right.reduce(0) { $0 + Self.width($1) }
         self.right = right
@@ -36,7 +36,7 @@ package struct Footer {
         return placed
     }
 
-    /// The key that a click in a column stands for; nil between two hints, and on a hint of several keys such as `↑↓`.
+    /// The key of the hint at a clicked column; nil between two hints, and on a hint for several keys such as `↑↓`.
     package func key(at column: Int) -> Key? {
         placed.first { ($0.column..<$0.column + Self.width($0.hint) - 2).contains(column) }
             .flatMap { Key(shortName: $0.hint.key) }

@@ -7,7 +7,7 @@ package struct Footnote {
     private let sign: (String, ThemeRole)?
     private let hint: String?
 
-    /// `sign` stands before the first line, and `hint` at the end of the last.
+    /// `sign` is drawn before the first line, and `hint` at the end of the last line.
     package init(_ text: String, _ role: ThemeRole, sign: (String, ThemeRole)? = nil, hint: String? = nil) {
         self.text = text
         self.role = role

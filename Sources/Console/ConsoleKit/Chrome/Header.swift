@@ -31,7 +31,7 @@ package struct Header {
         self.right = right
     }
 
-    /// The columns in which nothing is cut or left out.
+    /// The width that the header needs to show every piece in full.
     package var width: Int { (left + right).reduce(0) { $0 + TextWidth.of($1.text) + gap } }
 
     package func draw(row: Int, _ canvas: inout Canvas) {
@@ -39,7 +39,7 @@ package struct Header {
         var column = max(0, canvas.size.columns - 1 - width)
         let room = column - 1 - gap
         for piece in right { column += piece.draw(column: column, row: row, &canvas) + gap }
-        // A long address gives way if all other pieces fit then.
+        // A long address is shortened if that makes room for all the other pieces.
         let nameRoom = left.dropFirst().reduce(room) { $0 - TextWidth.of($1.text) - gap }
         var pen = 1
         for (place, piece) in left.enumerated() {

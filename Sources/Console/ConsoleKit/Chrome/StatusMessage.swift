@@ -1,13 +1,13 @@
 /// The result of a change, or a note: shown above the footer until the next one, or until it expires.
 package struct StatusMessage: Hashable, Sendable {
-    /// How it ended.
+    /// How the change ended.
     package enum Outcome: Hashable, Sendable {
         /// It has not ended yet.
         case pending
         case accepted
-        /// It has done less than was meant, or nothing.
+        /// The change did less than was requested, or nothing.
         case warning
-        /// It did not happen, or it is not known whether it did.
+        /// The change failed, or its result is unknown.
         case failed
         /// A message that is not about a change.
         case note
@@ -26,7 +26,7 @@ package struct StatusMessage: Hashable, Sendable {
     /// How long it is shown once its outcome is known. Bad news stays longer.
     package var lifetime: Duration { outcome == .warning || outcome == .failed ? .seconds(120) : .seconds(20) }
 
-    /// The text after the sign of the outcome.
+    /// The message as it is drawn, with a sign for its outcome.
     package var footnote: Footnote {
         let (sign, role): (String, ThemeRole) =
             switch outcome {

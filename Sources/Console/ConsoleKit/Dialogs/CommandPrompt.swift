@@ -12,28 +12,27 @@ package struct CommandPrompt: Hashable, Sendable {
     /// The result of a key.
     package enum Outcome: Hashable { case stays, cancelled, run(String) }
 
-    /// Completions that Tab goes through.
+    /// The completions that Tab cycles through.
     package struct Cycle: Hashable, Sendable {
         package var options: [String]
         /// The option that the line shows.
         package var place: Int
     }
 
-    /// An earlier line that is shown.
+    /// A line of the history that is being shown.
     private struct Recall: Hashable, Sendable {
         var place: Int
-        /// The line as it was typed before.
+        /// What the user had typed before recalling it.
         var draft: String
     }
 
-    /// The line.
     package private(set) var field = TextField()
-    /// The completions that Tab goes through; `nil` if it does not.
+    /// Nil unless the user is cycling through completions with Tab.
     package private(set) var cycle: Cycle?
     private var recall: Recall?
     private let history: [String]
 
-    /// An empty line.
+    /// Creates a prompt with an empty line.
     package init(history: CommandHistory = CommandHistory()) { self.history = history.lines }
 
     /// Handles a key.

@@ -2,7 +2,7 @@ package import WarrenTerminal
 
 package enum DialogLine {
     case text(String, ThemeRole)
-    /// A label, which is padded to ``labelWidth`` or more, and a field of some width.
+    /// A label, padded to at least ``labelWidth``, followed by a text field.
     case field(String, TextField, isFocused: Bool, width: Int = 36)
     case choice(String, String, isFocused: Bool, isGrey: Bool = false)
     /// A further line of a choice that is too long for one line, indented by some columns.
@@ -12,15 +12,15 @@ package enum DialogLine {
 
     package static let labelWidth = 12
 
-    /// A text in lines of a width. The usual limit is enough for a sentence with five long names on the narrowest
-    /// screen.
+    /// Wraps a text into at most `limit` lines. The default limit is enough for a sentence with five long names on the
+    /// narrowest screen.
     package static func wrap(_ text: String, _ role: ThemeRole, _ width: Int, limit: Int = 12) -> [DialogLine] {
         TextWidth.wrap(text, width, limit: limit).map { .text($0, role) }
     }
 
     package static func check(_ isOn: Bool) -> String { isOn ? "[x]" : "[ ]" }
 
-    /// Wraps a line that is too long: text in a dialog is not cut.
+    /// Wraps a line that is too long, because text in a dialog is never truncated.
     fileprivate func wrapped(width: Int) -> [DialogLine] {
         switch self {
         case .text(let text, let role) where TextWidth.of(text) > width:
@@ -35,8 +35,8 @@ package enum DialogLine {
         }
     }
 
-    /// The lines that fit. Blank lines are removed first, then text from the end, then choices far from the focused
-    /// one. Fields and buttons are kept, and so is the first sentence, which tells what is lost.
+    /// The lines that fit. Blank lines are removed first, then text from the end, then the choices farthest from the
+    /// focused one. Fields and buttons are kept, and so is the first sentence, which says what will be lost.
     fileprivate static func fit(_ lines: [DialogLine], rows: Int) -> [DialogLine] {
         var lines = lines
         let keptTexts = 3
@@ -66,8 +66,8 @@ package enum DialogLine {
         return Array(lines.dropFirst(first).prefix(rows))
     }
 
-    /// For the lowest screens: removes the second line of text first, which names the vhost and endpoint, then the
-    /// others.
+    /// Removes lines of text on the shortest screens. The second line, which names the vhost and the endpoint, is
+    /// removed first.
     private static func fit(removing texts: [Int], from lines: [DialogLine], rows: Int) -> [DialogLine] {
         var lines = lines
         for place in [1, 2, 0] where lines.count > rows && texts.indices.contains(place) {
@@ -102,24 +102,29 @@ package enum DialogLine {
         case .choice(let label, let value, let isFocused, let isGrey):
             let mark = isFocused ? ">" : " "
             let text = "\(mark)\(label) \(value)"
-            let style: ThemeRole = isFocused ? .focus : isGrey ? .dim : .dialog
+            let style = Self.role(ofChoiceFocused: isFocused, isGrey: isGrey)
             canvas.put(
                 text, style, column: area.column - 1, row: row, width: area.columns + 1, on: isFocused ? nil : .dialog)
         case .rest(let text, let indent, let isFocused, let isGrey):
             let area = Rect(column: area.column - 1, row: row, columns: area.columns + 1, rows: 1)
             if isFocused { canvas.fill(area, .focus) }
-            let style: ThemeRole = isFocused ? .focus : isGrey ? .dim : .dialog
+            let style = Self.role(ofChoiceFocused: isFocused, isGrey: isGrey)
             canvas.put(text, style, column: area.column + 1 + indent, row: row, on: isFocused ? nil : .dialog)
         case .buttons(let buttons):
             let width = buttons.reduce(-2) { $0 + TextWidth.of($1.0) + 4 + 2 }
             var pen = area.column + max(0, area.columns - width)
             for (label, isFocused, isEnabled) in buttons {
-                let role: ThemeRole = isFocused ? .focus : isEnabled ? .button : .dim
+                let role: ThemeRole = if isFocused { .focus } else if isEnabled { .button } else { .dim }
                 let text = isFocused ? "[ \(label) ]" : "  \(label)  "
                 pen += canvas.put(text, role, column: pen, row: row, on: isFocused ? nil : .button) + 2
             }
         case .empty: break
         }
+    }
+
+    private static func role(ofChoiceFocused isFocused: Bool, isGrey: Bool) -> ThemeRole {
+        if isFocused { return .focus }
+        return isGrey ? .dim : .dialog
     }
 
     fileprivate var isText: Bool { if case .text = self { true } else { false } }
@@ -148,12 +153,14 @@ extension Canvas {
     /// The width to which a dialog wraps its sentences.
     package var dialogWidth: Int { min(64, size.columns - 6) }
 
-    /// Draws a dialog in the middle, as large as its lines need. If its text does not fit, `page` chooses the part that
-    /// is shown, round the ends; nil if the dialog has no keys for that.
+    /// Draws a dialog in the middle of the screen, as large as its lines need.
+    ///
+    /// - Parameter page: Which part of the text to show if it does not fit. The number wraps around. Nil if the dialog
+    ///   has no keys for paging.
     package mutating func putDialog(_ title: String, _ lines: [DialogLine], badge: DialogBadge? = nil, page: Int? = nil)
     {
         let inner = min(max(lines.map(\.width).max() ?? 0, TextWidth.of(title) + 4, 32), size.columns - 6)
-        // A title that the border would cut is repeated inside, because it may have a name.
+        // A title that the border would truncate is repeated inside, because it may contain an object's name.
         let wholeTitle: [DialogLine] = TextWidth.of(title) > inner - 2 ? [.text(title, .title)] : []
         let lines = (wholeTitle + lines).flatMap { $0.wrapped(width: inner) }
         let height = min(lines.count + 2, size.rows - 2)
@@ -184,7 +191,8 @@ extension Canvas {
 
     /// Dims the panel and draws an empty dialog. `hidden` is the number of lines that scrolling down would show.
     package mutating func putBox(_ title: String, in area: Rect, hidden: Int = 0, badge: DialogBadge? = nil) {
-        // The header, the status message and the keys stay bright: they still tell the truth under a dialog.
+        // The header, the status message and the footer are not dimmed, because they still apply while a dialog is
+        // open.
         let chrome = ChromeLayout(size)
         restyle(Rect(size).top(chrome.status).below(chrome.tabs), .border)
         let box = DialogBox(title: title, style: style(.dialog), titleStyle: style(.title, on: .dialog))

@@ -13,6 +13,7 @@ package protocol FormField: Sendable {
 }
 
 extension Array where Element: FormField {
-    /// The field of a key. One that the form leaves out, such as the name of an object that is edited, is empty and off.
+    /// The field with a key. If the form has no such field, for example the name of an object that is being edited, the
+    /// result is an empty field that is switched off.
     package subscript(key: FieldKey) -> Element { first { $0.key == key } ?? Element(missing: key) }
 }

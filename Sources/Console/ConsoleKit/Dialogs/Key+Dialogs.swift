@@ -23,7 +23,7 @@ extension Key {
     /// Whether it closes a menu without a choice.
     package var closesMenu: Bool { self == .escape || self == "q" || self == .control("c") }
 
-    /// The line of a menu to which it moves the cursor, round the ends; nil if it is no key for that.
+    /// The menu line to which this key moves the cursor, wrapping around at the ends; nil if the key does not move it.
     package func move(_ cursor: Int, inMenuOf count: Int) -> Int? {
         switch self {
         case .up, "k": (cursor + count - 1) % count
@@ -51,7 +51,7 @@ extension Key {
 }
 
 extension Duration {
-    /// For this long after it has appeared, a dialog cannot be confirmed: the user has not read it yet, and the key
-    /// that opened it may still repeat. Keys that type, choose or move work at once.
+    /// A dialog cannot be confirmed for this long after it appears, because the user has not read it yet and the key
+    /// that opened it may still be repeating. Keys that type, select or move work immediately.
     package static let confirmDelay: Duration = .milliseconds(300)
 }

@@ -1,6 +1,6 @@
 package import WarrenTerminal
 
-/// A frame to draw on in the roles of a theme.
+/// A frame that is drawn on with the roles of a theme instead of colours.
 package struct Canvas {
     package private(set) var frame: Frame
     package let theme: Theme
@@ -35,8 +35,8 @@ package struct Canvas {
         put(fitted, role, column: column, row: row, width: width)
     }
 
-    /// Writes a text with the two colours of a role swapped. So it has the contrast that the theme gives that role, and
-    /// stands out without colours too. Returns the columns it takes.
+    /// Writes a text with the foreground and background of a role swapped. This keeps the theme's contrast, and also
+    /// stands out on a terminal without colours. Returns the number of columns written.
     @discardableResult
     package mutating func putBadge(_ text: String, _ role: ThemeRole, column: Int, row: Int) -> Int {
         let plain = style(role)
@@ -78,7 +78,7 @@ package struct Canvas {
 }
 
 extension Theme {
-    /// How a role looks, for a frame.
+    /// The terminal style of a role.
     package func style(_ role: ThemeRole) -> Style {
         let look = self[role]
         var attributes: Attributes = []

@@ -2,7 +2,7 @@ package import WarrenTerminal
 
 /// One series as filled columns of any height, one value in each column, the newest at the right.
 ///
-/// A value that is not provided is a blank, 0 is a faint base line, and every value above 0 is coloured.
+/// A missing value is left blank, 0 is a faint baseline, and every value above 0 is coloured.
 package struct FilledChart {
     private static let levels: [Unicode.Scalar] = [" ", "▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"]
 

@@ -5,10 +5,11 @@ package struct LineChart {
     /// The bit of each dot in a braille pattern, by column and by row from the top (Unicode, block U+2800).
     private static let dots: [[UInt32]] = [[0x01, 0x02, 0x04, 0x40], [0x08, 0x10, 0x20, 0x80]]
 
-    /// A spike is this many times as high as the usual values, and lasts at most one part in ``spikeShare``.
+    /// A spike is at least this many times as high as the usual values, and covers at most 1/``spikeShare`` of the
+    /// chart.
     private static let spikeFactor = 3.0
     private static let spikeShare = 5
-    /// Without its spike, a chart is this many times as high as its usual values.
+    /// When a spike is cut off, the scale ends at this multiple of the usual values.
     private static let headroom = 2.0
 
     private let lines: [(values: [Double?], role: ThemeRole)]
@@ -17,8 +18,8 @@ package struct LineChart {
     /// Whether a spike reaches beyond the upper edge.
     let cutsSpike: Bool
 
-    /// Each line has two values for each column, the newest last. A rate is drawn `fromZero`; a backlog in its own range,
-    /// which is at least `minRange` wide.
+    /// Each line has two values per column, the newest last. Rates are drawn with `fromZero`. A backlog is drawn in its
+    /// own range, which is at least `minRange` wide.
     package init(_ lines: [(values: [Double?], role: ThemeRole)], fromZero: Bool, minRange: Double = 1) {
         self.lines = lines.map { ($0.values.map { $0.flatMap { $0.isFinite ? min(max($0, 0), 1e15) : nil } }, $0.role) }
         let known = self.lines.map { $0.values.compactMap { $0 } }
@@ -29,7 +30,7 @@ package struct LineChart {
         cutsSpike = known.joined().contains { $0 > top }
     }
 
-    /// The highest value, not counting a single short spike that is over and would flatten all the others.
+    /// The highest value, ignoring a single short spike in the past that would flatten the rest of the chart.
     private static func peakWithoutOldSpike(of values: [Double], above base: Double) -> Double {
         guard let peak = values.max() else { return 0 }
         let part = max(1, values.count / spikeShare)
@@ -75,8 +76,8 @@ package struct LineChart {
 }
 
 extension Canvas {
-    /// Draws the trend of a figure in one row, on its own scale, if something worth seeing has happened.
-    /// `values` gives a number of values, the oldest first.
+    /// Draws the trend of a figure in one row, on its own scale, if the figure has changed noticeably. `values` returns
+    /// the requested number of values, the oldest first.
     package mutating func putTrend(
         _ values: (Int) -> [Double?], _ role: ThemeRole, unit: ChartUnit = .count, in area: Rect,
         on background: ThemeRole? = nil

@@ -15,7 +15,7 @@ extension Canvas {
         return pen
     }
 
-    /// Says in place of rows why there are none.
+    /// Explains why a list has no rows.
     package mutating func putEmpty(_ text: String, from row: Int = 0) {
         for (line, words) in TextWidth.wrap(text, size.columns, limit: max(1, size.rows - row)).enumerated() {
             put(words, .dim, column: 0, row: row + line)
@@ -24,6 +24,6 @@ extension Canvas {
 }
 
 extension Sequence {
-    /// The columns of the widest text.
+    /// The width of the widest text, in columns.
     package func widest(_ text: (Element) -> String) -> Int { map { TextWidth.of(text($0)) }.max() ?? 0 }
 }

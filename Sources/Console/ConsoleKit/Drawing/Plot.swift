@@ -1,12 +1,12 @@
 package import WarrenTerminal
 
-/// Figures that are compared: their names and newest values, and one chart of their past.
+/// Related figures with their names and latest values, and one chart of their history.
 package struct Plot {
     package struct Line {
         let name: String
         let latest: Double?
         let role: ThemeRole
-        /// A number of values over the span, the oldest first.
+        /// Returns `count` values that cover the span, the oldest first.
         let values: (_ count: Int) -> [Double?]
 
         package init(_ name: String, _ latest: Double?, _ role: ThemeRole, values: @escaping (Int) -> [Double?]) {
@@ -17,8 +17,12 @@ package struct Plot {
         }
     }
 
-    /// The rows from which a chart has labels on its scale, and a time axis.
-    private static let (labelledRows, axisRows) = (2, 4)
+    /// A chart needs this many rows to have labels on its scale.
+    private static let labelledRows = 2
+    /// A chart needs this many rows to have a time axis.
+    private static let axisRows = 4
+    /// A narrower chart has neither labels nor a time axis.
+    private static let minLabelledColumns = 24
 
     private let lines: [Line]
     private let unit: ChartUnit
@@ -54,10 +58,10 @@ package struct Plot {
         canvas.put([("", .dim)] + remarks, column: pen, row: area.row, end: area.endColumn)
         var chart = area.below(1)
         guard chart.rows > 0, !isConstant else { return }
-        let hasAxis = chart.rows >= Self.axisRows && chart.columns >= 24
+        let hasAxis = chart.rows >= Self.axisRows && chart.columns >= Self.minLabelledColumns
         if hasAxis { chart = chart.top(chart.rows - 1) }
-        // The labels take room from the chart, so their width comes from a first one.
-        let hasLabels = chart.rows >= Self.labelledRows && chart.columns >= 24
+        // The labels take room from the chart, so their width is measured on a first chart of the full width.
+        let hasLabels = chart.rows >= Self.labelledRows && chart.columns >= Self.minLabelledColumns
         let indent = hasLabels ? labels(of: self.chart(columns: chart.columns)).widest { $0 } + 1 : 0
         chart = Rect(column: chart.column + indent, row: chart.row, columns: chart.columns - indent, rows: chart.rows)
         let drawn = self.chart(columns: chart.columns)
@@ -71,7 +75,8 @@ package struct Plot {
         }
     }
 
-    /// Draws each line of some plots in a row of its own, with its trend. For an area too low for a chart.
+    /// Draws each line of the plots in a row of its own, with its trend. Use it in an area that is too short for a
+    /// chart.
     package static func list(_ plots: [Plot], in area: Rect, _ canvas: inout Canvas) {
         let all = plots.flatMap { plot in plot.lines.map { (line: $0, unit: plot.unit) } }.prefix(max(0, area.rows))
         let end = area.column + all.widest(\.line.name) + 1 + max(6, all.widest { $0.unit.figure($0.line.latest) })
@@ -100,7 +105,7 @@ package struct TimeAxis {
 
     package let span: ChartSpan
     private let marks: [Mark]
-    /// The time of day that was so long before the chart's end.
+    /// Returns the time of day at `age` before the end of the chart.
     private let label: (_ age: Duration) -> String
 
     package init(span: ChartSpan, marks: [Mark], label: @escaping (_ age: Duration) -> String) {
@@ -118,7 +123,7 @@ package struct TimeAxis {
             let text = label(span.length * (parts - part) / parts)
             let width = TextWidth.of(text)
             let column = area.column + (area.columns - width) * part / parts
-            // A mark in the middle of a time would make it another time.
+            // A mark on top of a time label would make it read as a different time.
             if !shown.contains(where: { (column - 1...column + width).contains($0.column) }) {
                 canvas.put(text, .dim, column: column, row: area.row)
             }

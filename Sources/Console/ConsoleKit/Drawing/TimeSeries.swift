@@ -4,15 +4,35 @@ package enum ChartSpan: String, CaseIterable, Sendable {
     case tenMinutes = "10m"
     case hour = "1h"
 
-    package var length: Duration { .seconds(self == .minute ? 60 : self == .tenMinutes ? 600 : 3_600) }
-    package var next: ChartSpan { self == .minute ? .tenMinutes : self == .tenMinutes ? .hour : .minute }
+    package var length: Duration {
+        switch self {
+        case .minute: .seconds(60)
+        case .tenMinutes: .seconds(600)
+        case .hour: .seconds(3_600)
+        }
+    }
+
+    /// The next longer span. The longest is followed by the shortest.
+    package var next: ChartSpan {
+        switch self {
+        case .minute: .tenMinutes
+        case .tenMinutes: .hour
+        case .hour: .minute
+        }
+    }
 }
 
 /// Converts samples to the points of a chart.
 @usableFromInline package enum TimeSeries {
-    /// One value for each of `count` equal parts of the span before `end`, the oldest first: the mean of the samples in that part,
-    /// or else a point on the line between its neighbours. Nil before the first sample, where samples are missing, and for a value
-    /// that was not reported.
+    /// A gap of more than this many sampling intervals means that samples are missing.
+    private static let maxGapIntervals = 3.0
+    /// The shortest sampling interval that is assumed. RabbitMQ updates its statistics this often.
+    private static let minIntervalSeconds = 5.0
+
+    /// Divides the span before `end` into `count` equal buckets, and returns one value for each, the oldest first.
+    ///
+    /// A value is the mean of the samples in its bucket. A bucket without samples is interpolated from its neighbours.
+    /// The value is nil before the first sample, where samples are missing, and if it was not reported.
     @inlinable package static func buckets<Point>(
         _ points: some BidirectionalCollection<Point>, time: (Point) -> Duration, value: (Point) -> Double?,
         end: Duration, count: Int, span: Duration = .seconds(60)
@@ -33,7 +53,7 @@ package enum ChartSpan: String, CaseIterable, Sendable {
     ) -> [Double?] {
         guard count > 0 else { return [] }
         let step = span / Double(count)
-        // The parts begin at multiples of their length, so that a point keeps its height while it moves.
+        // Buckets begin at multiples of their length, so that a point keeps its height as the chart scrolls.
         let start = ((end / step).rounded(.up) - Double(count)) * step
         var next = samples.firstIndex { $0.time > start } ?? samples.count
         return (1...count).map { part in
@@ -42,19 +62,19 @@ package enum ChartSpan: String, CaseIterable, Sendable {
             var known = 0.0
             while next < samples.count, samples[next].time <= limit || part == count {
                 if let value = samples[next].value {
-                    sum = sum + value
-                    known = known + 1
+                    sum += value
+                    known += 1
                 }
                 next += 1
             }
             if known > 0 { return sum / known }
             guard next > 0, case (let time, let value?) = samples[next - 1] else { return nil }
-            // Samples are missing after three of their intervals, and at least three of RabbitMQ's.
             let neighbour = next > 1 ? next - 1 : min(2, samples.count - 1)
-            let patience = 3 * max(5, samples[neighbour].time - samples[max(0, neighbour - 1)].time)
-            guard next < samples.count else { return limit - time <= patience ? value : nil }
+            let interval = samples[neighbour].time - samples[max(0, neighbour - 1)].time
+            let maxGap = maxGapIntervals * max(minIntervalSeconds, interval)
+            guard next < samples.count else { return limit - time <= maxGap ? value : nil }
             let gap = samples[next].time - time
-            guard gap <= patience, let later = samples[next].value else { return nil }
+            guard gap <= maxGap, let later = samples[next].value else { return nil }
             return value + (later - value) * (limit - time) / gap
         }
     }

@@ -19,7 +19,7 @@ package struct TitledBox {
     package var note: String?
     /// The box with the focus has a bright border.
     package var isFocused: Bool
-    /// The look of the title where it tells a state, as a node's does.
+    /// The role of the title if it shows a state, as the title of a node does.
     package var titleRole: ThemeRole?
     package var noteRole: ThemeRole
 
@@ -54,7 +54,7 @@ package struct TitledBox {
             canvas.put("│", line, column: left, row: row)
             canvas.put("│", line, column: right, row: row)
         }
-        // A corner, a dash and a blank stand on each side of a text.
+        // A text has a corner, a dash and a blank on each side.
         let room = area.columns - 6
         guard room > 0 else { return }
         let counted = count.map { $0 + " " } ?? ""

@@ -4,7 +4,7 @@ package import WarrenPattern
 package struct ServerNameFilter: Hashable, Sendable {
     /// The text or the expression; empty lets everything pass.
     package let text: String
-    /// Whether it is an expression.
+    /// Whether `text` is a regular expression.
     package let isRegex: Bool
 
     package init(text: String = "", isRegex: Bool = false) {
@@ -14,8 +14,8 @@ package struct ServerNameFilter: Hashable, Sendable {
 }
 
 extension Filter {
-    /// The part of the filter for the server, which applies it to all names before it makes pages. Comparisons of
-    /// fields stay here, and so do expressions that are not ``Pattern/isPlain``.
+    /// The part of the filter that the server applies to all names before it paginates. Comparisons of fields are
+    /// applied locally, and so are expressions that are not ``Pattern/isPlain``.
     ///
     /// A single text is sent unchanged. Several terms become one expression of lookaheads, which RabbitMQ and
     /// Warren understand.
@@ -32,8 +32,7 @@ extension Filter {
         return ServerNameFilter(text: terms.reduce("^") { $0 + $1.lookahead }, isRegex: true)
     }
 
-    /// Whether a part of the filter applies only to the loaded rows, so that the list must tell how many rows it
-    /// checked.
+    /// Whether a part of the filter applies only to the loaded rows. The list must then show how many rows it checked.
     package var hasLocalPart: Bool { !terms.allSatisfy(\.goesToServer) }
 }
 
@@ -67,9 +66,10 @@ extension FilterTerm {
 }
 
 extension Pattern {
-    /// Whether a server may get the pattern, also as a part of a longer one. A plain pattern is fast: it has at most two
-    /// repetitions, and no repetition or choice inside a repeated group. It refers to no group, and has no verb, comment
-    /// or quotation, which could reach into the other parts.
+    /// Whether the pattern is safe to send to a server, on its own or as part of a longer pattern.
+    ///
+    /// A plain pattern is fast to match, because it has at most two repetitions and no repetition or alternation inside
+    /// a repeated group. It has no backreference, verb, comment or quoting, which could affect the other parts.
     package var isPlain: Bool { (try? Self.plain?.matches(portableText)) == true }
 
     private static let plain = try? Pattern(

@@ -19,7 +19,8 @@ package struct Filter<Item>: Sendable {
     let terms: [FilterTerm]
     /// The values of the fields, followed by those of the columns.
     private let compared: [Column<Item>.Value]
-    /// All terms as one function. Walking through generic arrays for each of 100,000 items took longer than the tests.
+    /// All terms combined into one function. With 100,000 items, iterating over generic arrays took longer than the
+    /// tests themselves.
     private let test: Test
     private typealias Test = @Sendable (Item, inout Pattern.Budget) throws -> Bool
 
@@ -33,7 +34,7 @@ package struct Filter<Item>: Sendable {
 
     /// Parses a filter for a list with these columns, shown or not. Without `searchesColumns`, a text is looked for
     /// only in the ``Column/searched`` ones.
-    /// - Throws: If the text is no filter for these columns. The error tells what is wrong and where.
+    /// - Throws: ``FilterError`` if the text is not a valid filter for these columns.
     package init(_ text: String, columns: [Column<Item>], searchesColumns: Bool) throws(FilterError) {
         self.text = text
         let columns = text.isEmpty ? [] : columns.filter { $0.value != nil }
@@ -46,8 +47,10 @@ package struct Filter<Item>: Sendable {
             })
         terms = try parser.terms(of: text)
         let compared = (fields + columns).compactMap { $0.value }
-        let searched = columns.filter { $0.isSearched || searchesColumns && $0.isShown && $0.kind == .text }
-            .compactMap { $0.value }
+        let searched = columns.filter { column in
+            let showsText = column.isShown && column.kind == .text
+            return searchesColumns ? column.isSearched || showsText : column.isSearched
+        }.compactMap { $0.value }
         // An expression such as `\D` must select the same names here as on a broker that applies it.
         let matched = searchesColumns ? searched : Array(searched.prefix(1))
         self.compared = compared
@@ -106,7 +109,8 @@ package struct Filter<Item>: Sendable {
         }
     }
 
-    /// "Or" if one true test decides, "and" if one false test does. Halving keeps the calls shallow.
+    /// Combines tests with "or" if `result` is true, and with "and" if it is false. Splitting them in halves keeps the
+    /// call stack shallow.
     private static func join(_ tests: ArraySlice<Test>, decidedBy result: Bool) -> Test {
         guard tests.count > 1 else { return tests.first ?? { @Sendable _, _ in !result } }
         let first = join(tests.prefix(tests.count / 2), decidedBy: result)
@@ -134,7 +138,8 @@ extension String {
         func lower(_ byte: UInt8) -> UInt8 { (65...90).contains(byte) ? byte + 32 : byte }
         var text = self
         var needle = needle
-        // Nearly all names are ASCII, and comparing letters takes a tenth of a second for 100,000 of them.
+        // Nearly all names are ASCII. Comparing 100,000 of them by character instead of by byte takes a tenth of a
+        // second.
         let byBytes = text.withUTF8 { text in
             needle.withUTF8 { needle -> Bool? in
                 guard text.reduce(0, |) | needle.reduce(0, |) < 128 else { return nil }
@@ -152,7 +157,7 @@ struct FilterTerm: Hashable, Sendable {
     enum Test: Hashable, Sendable {
         /// The name contains a text.
         case contains(String)
-        /// The name matches an expression. A text with `*` is looked for wherever a plain text is.
+        /// The name matches an expression. A text with `*` is searched for in the same columns as a plain text.
         case matches(Pattern, isWildcard: Bool = false)
         /// A field or a column, by its index in the fields followed by the columns, compared with a value.
         case field(Int, FilterComparison, FilterValue)
@@ -164,14 +169,23 @@ struct FilterTerm: Hashable, Sendable {
 }
 
 extension FilterComparison {
-    /// Whether a value compares so with another. Values of different kinds never do; the parser refuses them.
+    /// Whether the comparison holds between two values that have no order.
+    private func holds(givenEqual isEqual: Bool) -> Bool {
+        switch self {
+        case .equal: isEqual
+        case .notEqual: !isEqual
+        case .less, .lessOrEqual, .greater, .greaterOrEqual: false
+        }
+    }
+
+    /// Whether the comparison holds between two values. It never does for values of different kinds, which the parser
+    /// rejects.
     func holds(_ value: FilterValue, _ wanted: FilterValue) -> Bool {
         switch (value, wanted) {
         case (.text(let value), .text(let wanted)):
-            let isEqual = value.lowercased() == wanted.lowercased()
-            return self == .equal ? isEqual : self == .notEqual ? !isEqual : false
+            return holds(givenEqual: value.lowercased() == wanted.lowercased())
         case (.flag(let value), .flag(let wanted)):
-            return self == .equal ? value == wanted : self == .notEqual ? value != wanted : false
+            return holds(givenEqual: value == wanted)
         case (.number(let value), .number(let wanted)):
             switch self {
             case .equal: return value == wanted

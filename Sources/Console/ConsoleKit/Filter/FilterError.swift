@@ -1,6 +1,6 @@
 /// Why a filter cannot be used: what is wrong, where, and what would be right.
 package struct FilterError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// The place in the text, in characters from 1.
+    /// The position in the text, counted in characters from 1.
     package var column: Int
     /// What is wrong there.
     package var problem: String

@@ -13,7 +13,7 @@ struct FilterParser {
     /// The columns of the list. A field of the same name comes first.
     let columns: [Field]
 
-    /// The names of a column in a filter: "LAST ACK" is `no-ack`, and "PUB/s" is `pub/s` or `pub`.
+    /// The names of a column in a filter: "LAST ACK" is `last-ack`, and "PUB/s" is `pub/s` or `pub`.
     static func names(ofColumn title: String) -> [String] {
         let name = String(title.lowercased().map { $0 == " " ? "-" : $0 })
         return name.hasSuffix("/s") ? [name, String(name.dropLast(2))] : [name]

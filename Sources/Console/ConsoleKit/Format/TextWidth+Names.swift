@@ -32,7 +32,7 @@ extension TextWidth {
                 }
             }
         }
-        // Names that differ in several places, in a narrow column: their rows number them.
+        // Names that differ in several places may still look the same in a narrow column. They get their row numbers.
         for place in alike().joined() {
             let mark = "~\(place + 1)"
             shown[place] = cutEnd(shown[place], max(0, width - mark.count)) + mark
@@ -64,11 +64,11 @@ private struct SharedParts {
         return strong.isEmpty ? name.indices.filter { "-_".contains(name[$0]) } : strong
     }
 
-    /// Drops as few shared parts as make a name fit.
+    /// Drops only as many shared parts as are needed to make the name fit.
     func cut(_ name: String, _ width: Int) -> String {
         var rest = name[...]
         for place in Self.separators(in: name) where TextWidth.of(rest) > width {
-            // In `orders.dlq` beside `orders`, the beginning is what says which queue it belongs to.
+            // If `orders` is listed too, `orders.dlq` keeps its beginning, which shows the queue that it belongs to.
             let isStem = names.contains(String(name[..<place]))
             guard beginnings[name[...place], default: 0] > 1, !isStem, name[place...].count > 1 else { break }
             rest = name[place...].dropFirst()

@@ -4,8 +4,9 @@
 /// .count("UNACK", 6, 0, "deliveries not acknowledged", \.unacked).field("unacked").styled(.warning, if: \.isFull)
 /// ```
 ///
-/// The numbers are the width and the priority: without room, the columns with the highest priority number are dropped
-/// first, and those with 0 never. A column without a width is not shown; a filter can still compare its values.
+/// The two numbers are the width and the priority. If the table is too narrow, the columns with the highest priority
+/// number are dropped first, and those with 0 are never dropped. A column of width 0 is not shown, but a filter can
+/// still compare its values.
 package struct Column<Item>: Sendable {
     package typealias Value = @Sendable (Item) -> FilterValue?
 
@@ -23,15 +24,26 @@ package struct Column<Item>: Sendable {
     /// How the help lists the column among the fields of the filter. A filter can name any column by its title.
     package private(set) var field: (name: String, meaning: String)?
     private(set) var isSearched = false
-    /// The values of a sparkline with so many cells; nil in any other column.
+    /// Returns `count` values for a sparkline; nil in any other column.
     private(set) var series: (@Sendable (Item, _ count: Int) -> [Double?])?
+
+    private(set) var explicitID: String?
+
+    /// Identifies the column in the user's saved preferences, so that its title can be reworded. It must never change.
+    ///
+    /// It is the name of the column's ``field``, or "name" for the name column. Any other column of a panel's list has
+    /// to set it with ``id(_:)``. Only a table whose columns are never saved may fall back on the title.
+    package var id: String { explicitID ?? field?.name ?? (isName ? "name" : title) }
 
     /// The title without abbreviations.
     package var wholeTitle: String { ColumnWords.whole[title] ?? title }
     /// Whether its cells are texts, whose length is not known beforehand.
-    var holdsText: Bool { kind == .text && !layout.isChart || layout.hidesIfEmpty }
+    var holdsText: Bool {
+        if layout.hidesIfEmpty { return true }
+        return kind == .text && !layout.isChart
+    }
 
-    /// Whether it stands before the name. The user cannot hide or move it.
+    /// Whether it is placed before the name. The user cannot hide or move such a column.
     package var leads: Bool { layout.leads }
     package var isShown: Bool { layout.width > 0 }
     package var isName: Bool { layout.isName }
@@ -60,18 +72,19 @@ struct ColumnLayout {
     var alignsRight = false
     /// Whether the column takes the remaining width, and stays visible when columns are scrolled.
     var isName = false
-    /// Other widths, each for tables of at least so many cells.
+    /// Alternative widths. Each applies to tables that are at least `table` cells wide.
     var wider: [(table: Int, width: Int)] = []
     /// Narrower tables leave the column out.
     var minTableWidth = 0
     /// Whether the cells are meters or sparklines, which fill any width.
     var isChart = false
-    /// Whether the cells have words besides their letters.
+    /// Whether the letters in the cells are spelled out as words when there is room.
     var isSpelled = false
-    /// Whether the column stands before the name, and whether it is left out while no row has a text in it.
+    /// Whether the column is placed before the name.
     var leads = false
+    /// Whether the column is left out while all its cells are empty.
     var hidesIfEmpty = false
-    /// Whether the other columns give way before a name is cut.
+    /// Whether other columns are dropped before a name is truncated.
     var keepsWhole = false
 
     func width(in table: Int) -> Int { wider.last { $0.table <= table }?.width ?? width }
@@ -180,29 +193,32 @@ extension Column {
         with { $0.field = (name, meaning ?? self.meaning) }
     }
 
-    /// A filter looks for a text in this column, also if the column is not shown.
+    /// Sets the ``id``, in lower case with dashes.
+    package func id(_ id: String) -> Self { with { $0.explicitID = id } }
+
+    /// Makes a filter search this column for text, even if the column is not shown.
     package var searched: Self { with { $0.isSearched = true } }
 
-    /// Other widths, each for tables of at least so many cells.
+    /// Sets alternative widths. Each applies to tables that are at least `table` cells wide.
     package func wider(_ widths: (table: Int, width: Int)...) -> Self { with { $0.layout.wider = widths } }
 
     /// Narrower tables leave the column out.
     package func from(_ tableWidth: Int) -> Self { with { $0.layout.minTableWidth = tableWidth } }
 
-    /// The column stands before the name.
+    /// Places the column before the name.
     package var leading: Self { with { $0.layout.leads = true } }
 
     /// The column is left out while all its cells are empty.
     package var hiddenIfEmpty: Self { with { $0.layout.hidesIfEmpty = true } }
 
-    /// The other columns give way before a name is cut.
+    /// Drops other columns before a name is truncated.
     package var keptWhole: Self { with { $0.layout.keepsWhole = true } }
 
     package func titled(_ title: String) -> Self { with { $0.title = title } }
 
     package func aligned(right: Bool) -> Self { with { $0.layout.alignsRight = right } }
 
-    /// Another text for the cell than its value; nil is "not provided".
+    /// Sets the text of the cells, instead of their formatted value. Nil is shown as "not provided".
     package func written(_ text: @escaping Read<String?>) -> Self { drawn { item, _ in text(item) } }
 
     /// A text for the cell that depends on the column's width.
@@ -210,7 +226,7 @@ extension Column {
         with { $0.text = { text($0, $1) ?? Figures.notProvided } }
     }
 
-    /// Trends in place of the cells. `values` gives so many values, the oldest first.
+    /// Draws a sparkline in each cell. `values` returns `count` values, the oldest first.
     package func trends(_ values: @escaping @Sendable (Item, _ count: Int) -> [Double?]) -> Self {
         with {
             $0.layout.isChart = true
@@ -244,6 +260,7 @@ extension Column {
             title: title, meaning: meaning, layout: layout, kind: kind,
             value: value.map { value in { @Sendable in value(item($0)) } },
             text: { [text] in text(item($0), $1) }, role: { [role] in role(item($0)) }, field: field,
-            isSearched: isSearched, series: series.map { series in { @Sendable in series(item($0), $1) } })
+            isSearched: isSearched, series: series.map { series in { @Sendable in series(item($0), $1) } },
+            explicitID: explicitID)
     }
 }

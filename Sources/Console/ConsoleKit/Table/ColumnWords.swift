@@ -1,4 +1,4 @@
-/// The whole words for the short column heads, which only a narrow table shows.
+/// The full words for the abbreviated column titles. Only a narrow table shows the abbreviations.
 enum ColumnWords {
     static let whole = [
         "UNACK": "UNACKED", "UNCONF": "UNCONFIRMED", "CONS": "CONSUMERS", "CONN": "CONNECTIONS", "CHAN": "CHANNELS",

@@ -26,7 +26,8 @@ package struct RowWindow: Hashable, Sendable {
         Self.top(previous: top, selected: cursor, visible: height, count: count)
     }
 
-    /// The first visible row of `count`, if `visible` fit. The selected row shows, and the list scrolls as little as possible.
+    /// The first visible row of a list of `count` rows, of which `visible` fit. The list scrolls as little as possible
+    /// to keep the selected row in view.
     package static func top(previous: Int, selected: Int?, visible: Int, count: Int) -> Int {
         let visible = max(visible, 1)
         let top = max(0, min(previous, count - visible))

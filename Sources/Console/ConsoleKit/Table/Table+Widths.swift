@@ -1,7 +1,7 @@
 import WarrenTerminal
 
-/// The widths of the columns. Room goes first to the columns that a screen of 80 shows, then to their whole words, then
-/// to further columns, and last to texts that would be cut.
+/// Computes the widths of the columns. Room goes first to the columns that an 80-column screen shows, then to their
+/// full titles, then to further columns, and last to texts that would be truncated.
 extension Table {
     private static var standardWidth: Int { 80 }
     /// From this width on, the columns up to ``mainPriority`` are kept even if a name must be cut for them.
@@ -9,17 +9,18 @@ extension Table {
     private static var mainPriority: Int { 1 }
     /// A text does not push other columns out for more than this width.
     private static var maxTextWidth: Int { 32 }
-    /// Nor does the name of a queue for more than this.
+    /// The name of a queue does not push other columns out for more than this width.
     private static var maxNameWidth: Int { 64 }
-    /// A column of states is no wider. It keeps its blanks, so that the table stands still when a state changes.
+    /// A text column up to this width holds states. It never gives up its spare cells, so that the table does not shift
+    /// when a state changes.
     private static var stateWidth: Int { 8 }
     private static var maxChartWidth: Int { 24 }
-    /// The most blanks that a column gets beyond its needs.
+    /// The maximum padding that a column gets beyond the width that it needs.
     private static var maxPadding: Int { 3 }
 
     func longest(_ index: Int) -> Int { longestCells.indices.contains(index) ? longestCells[index] : 0 }
 
-    /// Where the columns stand at a width. A name is not cut for the sake of an empty column.
+    /// The positions of the columns at a width. Empty columns are left out before a name is truncated.
     package func layout(width: Int) -> TableLayout {
         let layout = layoutOfAllColumns(width: width)
         let cutsName = layout.places.contains { columns[$0.index].isName && $0.width < longest($0.index) }
@@ -48,7 +49,7 @@ extension Table {
         return TableLayout(places: places, dropped: order.count - places.count - scrolledOut)
     }
 
-    /// With the mark of the sort order, if the column has it.
+    /// The width of the full title, including the sort mark; 0 if the title is not abbreviated.
     private func wholeTitleWidth(_ index: Int) -> Int {
         let column = columns[index]
         return column.wholeTitle == column.title ? 0 : column.wholeTitle.count + (sort?.column == index ? 1 : 0)
@@ -60,12 +61,14 @@ extension Table {
         let order = order
         let dropsFromRight = showsAllColumns || chosen != nil
         let scrolledOut = order.indices.filter { !columns[order[$0]].isName }.prefix(firstColumn)
-        var shown = order.indices.filter {
-            !scrolledOut.contains($0)
-                && (width >= columns[order[$0]].layout.minTableWidth || dropsFromRight || firstColumn > 0)
+        let ignoresMinWidths = dropsFromRight || firstColumn > 0
+        var shown = order.indices.filter { place in
+            guard !scrolledOut.contains(place) else { return false }
+            return ignoresMinWidths || width >= columns[order[place]].layout.minTableWidth
         }
-        let priorities = order.enumerated().map { place, index in
-            columns[index].isName ? 0 : dropsFromRight ? place + 1 : columns[index].layout.priority
+        let priorities = order.enumerated().map { place, index -> Int in
+            if columns[index].isName { return 0 }
+            return dropsFromRight ? place + 1 : columns[index].layout.priority
         }
         while spare(widths, shown, width: width) < 0,
             let least = shown.max(by: { (priorities[$0], $0) < (priorities[$1], $1) }), priorities[least] > 0
@@ -109,7 +112,7 @@ extension Table {
                 isWide && column.wholeTitle != column.title
                 ? column.wholeTitle.count + 1 : wholeTitleWidth(order[place])
             guard column.holdsText else { return max(own, head) }
-            // A narrow column keeps its width, so that the table stands still when a state changes.
+            // A narrow column keeps its width, so that the table does not shift when a state changes.
             let floor = isWide && own > 12 ? column.title.count + 1 : own
             return max(floor, head, min(longest(order[place]), max(own, Self.maxTextWidth)))
         }
@@ -126,7 +129,8 @@ extension Table {
         return widths
     }
 
-    /// Gives the blanks that no cell of a text column needs to the heads that are still short, the smallest lack first.
+    /// Uses the unneeded width of text columns to spell out abbreviated titles, starting with the title that needs the
+    /// least.
     private func makeRoomForWholeTitles(_ widths: inout [Int], width: Int) {
         let order = order
         let shown = places(widths, width: width)
@@ -141,18 +145,21 @@ extension Table {
         for (place, lack) in lacks.sorted(by: { $0.1 < $1.1 }) where lack <= blanks.reduce(spare, +) {
             widths[place] += lack
             spare -= lack
-            while spare < 0, let giver = blanks.indices.max(by: { blanks[$0] < blanks[$1] }) {
-                (blanks[giver], widths[giver], spare) = (blanks[giver] - 1, widths[giver] - 1, spare + 1)
+            while spare < 0, let donor = blanks.indices.max(by: { blanks[$0] < blanks[$1] }) {
+                blanks[donor] -= 1
+                widths[donor] -= 1
+                spare += 1
             }
         }
     }
 
-    /// Returns the columns that got a blank at their left: a text that follows a figure would read as one with it.
+    /// Distributes the remaining width. Returns the columns that were indented by one cell, because their text would
+    /// otherwise run into the number to their left.
     private func shareSpareRoom(_ widths: inout [Int], width: Int) -> [Int] {
         let order = order
         let shown = places(widths, width: width)
         var spare = max(0, spare(widths, shown, width: width))
-        /// The smallest lack first, so that one very long text does not take everything.
+        /// Starts with the column that needs the least, so that one very long text does not take all the room.
         func widen(_ wanted: (Column<Item>, _ longest: Int, _ own: Int) -> Int) {
             let lacks = shown.map { ($0, wanted(columns[order[$0]], longest(order[$0]), widths[$0]) - widths[$0]) }
                 .filter { $0.1 > 0 }.sorted { $0.1 < $1.1 }

@@ -2,7 +2,7 @@ package import WarrenTerminal
 
 /// Draws items in columns, into any rectangle. Any choice and order of columns makes a table.
 package struct Table<Item> {
-    /// All columns. Every index in this type's interface counts in these.
+    /// All columns. Every column index in this type's interface refers to this array.
     let columns: [Column<Item>]
     /// The width of the longest cell in each column; see ``longestCells(of:in:)``.
     let longestCells: [Int]
@@ -12,7 +12,8 @@ package struct Table<Item> {
     package var sort: (column: Int, isDescending: Bool)?
     /// How many columns are scrolled out at the left.
     package var firstColumn = 0
-    /// If not everything fits, the rightmost columns are dropped, which scrolling reaches, not the least important ones.
+    /// Whether a table that is too narrow drops its rightmost columns, which scrolling can reach, instead of its least
+    /// important ones.
     package var showsAllColumns = false
     /// Makes a text fit a width before the table has to cut it.
     package var shorten: (String, _ width: Int) -> String = { text, _ in text }
@@ -33,11 +34,11 @@ package struct Table<Item> {
         return all.filter { !omitted.contains($0) }.filter { !columns[$0].layout.hidesIfEmpty || longest($0) > 0 }
     }
 
-    /// Whether a column of texts has none in any row.
+    /// Whether a text column is empty in every row.
     func isEmpty(_ index: Int) -> Bool { columns[index].holdsText && !columns[index].isName && longest(index) == 0 }
 
-    /// The width of the longest text in each column; 0 for figures, whose width is known. Makes every cell with a
-    /// text, so measure once for new items, not for each frame.
+    /// The width of the longest text in each column; 0 for numeric columns, whose width is fixed. This formats every
+    /// text cell, so call it when the items change, not for each frame.
     package static func longestCells(of items: [Item], in columns: [Column<Item>]) -> [Int] {
         columns.map { column in
             guard column.holdsText else { return 0 }
@@ -87,7 +88,7 @@ package struct Table<Item> {
                 let indent = column.alignsRight ? width - TextWidth.of(cut) : 0
                 canvas.put(cut, role, column: area.column + place.column + indent, row: area.row + row)
             }
-            let mark = sort.flatMap { $0.column == place.index ? $0.isDescending ? "▼" : "▲" : nil } ?? ""
+            let mark = sortMark(of: place.index)
             put(TextWidth.cutEnd(place.title, width - mark.count) + mark, mark.isEmpty ? .header : .title, row: 0)
             let hasRoomForWords = column.layout.isSpelled && longest(place.index) <= width
             var texts = shown.map { column.text($0, hasRoomForWords ? .max : width) }
@@ -100,6 +101,12 @@ package struct Table<Item> {
             let cells = Rect(column: area.column + place.column, row: area.row, columns: place.width, rows: area.rows)
             drawTrends(columns[place.index], shown, in: cells, selected: selected, isOld: isOld, &canvas)
         }
+    }
+
+    /// The arrow after the title of the column that the items are sorted by; empty for any other column.
+    private func sortMark(of index: Int) -> String {
+        guard let sort, sort.column == index else { return "" }
+        return sort.isDescending ? "▼" : "▲"
     }
 
     /// Gives a row the look of the selection. A cell with a colour of its own, such as a problem, keeps that colour.

@@ -32,7 +32,7 @@ package struct TableExport: Hashable, Sendable {
         // A number may begin with a sign; any other text must not begin like a formula.
         let isFormula = cell.first.map { "=+-@\t\r".contains($0) } ?? false
         let safe = isFormula && Double(cell) == nil ? "'" + cell : cell
-        // Compare scalars: a line end of two letters is one character.
+        // Compare scalars, because Swift treats CR LF as a single character.
         let needsQuotes = safe.unicodeScalars.contains { $0 == "," || $0 == "\"" || $0 == "\n" || $0 == "\r" }
         return needsQuotes ? "\"" + safe.replacing("\"", with: "\"\"") + "\"" : safe
     }

@@ -2,15 +2,11 @@
 package struct Theme: Hashable, Sendable {
     /// How one role looks.
     package struct Look: Hashable, Sendable {
-        /// The colour of the letters.
         package var foreground: ThemeColor
-        /// The colour behind them.
         package var background: ThemeColor
-        /// Whether they are bold.
         package var isBold: Bool
-        /// Whether they are underlined.
         package var isUnderlined: Bool
-        /// Whether the terminal draws them paler.
+        /// Whether the terminal draws the text with reduced intensity.
         package var isFaint = false
         /// Whether the terminal swaps the two colours.
         package var isReversed = false

@@ -2,10 +2,11 @@ import Foundation
 
 /// A colour of a theme: sRGB, or one of the terminal's own.
 package struct ThemeColor: Hashable, Sendable {
-    /// The names of the terminal's own colours: its letters or background, then its palette from 0 to 7.
+    /// The names of the terminal's own colours: its default foreground or background, then its palette from 0 to 7.
     package static let names = ["default", "black", "red", "green", "yellow", "blue", "magenta", "cyan", "white"]
 
-    /// The place in ``names`` of one of the terminal's own colours, whose red, green and blue are unknown and 0.
+    /// The index in ``names`` if this is one of the terminal's own colours. Its red, green and blue are then unknown,
+    /// and set to 0.
     package private(set) var namePlace: Int?
     /// Red, 0 to 255.
     package var red: UInt8

@@ -1,6 +1,6 @@
 /// The purpose of a colour. The raw values are the names in a theme file.
 ///
-/// A colour means one thing: `good`, `warning` and `critical` tell a state, and nothing else has their colours.
+/// Each colour has one meaning. `good`, `warning` and `critical` show a state, and no other role uses their colours.
 package enum ThemeRole: String, CaseIterable, Sendable {
     /// Ordinary text, and the background of everything that names none.
     case text
@@ -43,13 +43,13 @@ package enum ThemeRole: String, CaseIterable, Sendable {
     case confirm
     /// Chart: unacknowledged messages.
     case unacked
-    /// The filled part of a meter that tells no state.
+    /// The filled part of a meter that does not show a state.
     case meter
-    /// The border of a box, the empty part of a meter and the base line of a chart. Never letters.
+    /// The border of a box, the empty part of a meter and the baseline of a chart. It is never used for text.
     case border
     /// The border of the box that has the focus.
     case focusBorder
-    /// A label that tells no state, such as "demo" or "paused".
+    /// A label that does not show a state, such as "demo" or "paused".
     case badge
 
     /// Colours that tell the lines of one chart apart.

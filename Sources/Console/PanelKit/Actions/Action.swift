@@ -5,7 +5,7 @@
 package final class Action: Sendable {
     /// Its name in key files and commands.
     package let name: String
-    /// Its keys unless the key file names others; the first one is shown.
+    /// Its keys, unless the key file binds others. The first one is shown on the screen.
     package let defaultKeys: [Key]
     /// One or two words, for the footer.
     package let label: String
@@ -19,7 +19,7 @@ package final class Action: Sendable {
     package let isDangerous: Bool
     /// Whether a row must be selected.
     package let needsSelection: Bool
-    /// Further conditions. If one is not met, the action is grey and its key tells why.
+    /// Further conditions. If one is not met, the action is greyed out and pressing its key shows the reason.
     package let needs: [Precondition]
     /// Its place in the footer, the smallest first; `nil` keeps it out.
     package let footerRank: Int?
@@ -29,7 +29,8 @@ package final class Action: Sendable {
     package let standIn: @Sendable (any PanelContext) -> Action?
     /// How it moves a selection; nil if it moves none.
     package let step: Step?
-    /// Does it, after the console has checked the conditions. Nil for the actions that the console carries out itself.
+    /// Runs the action, after the console has checked the conditions. Nil for the actions that the console implements
+    /// itself.
     package let run: (@Sendable (any PanelContext) -> [PanelEffect])?
 
     package init(
@@ -55,7 +56,7 @@ package final class Action: Sendable {
         self.run = run
     }
 
-    /// The places of an action that is not a panel's own.
+    /// Where an action is available, if it does not belong to particular panels.
     package enum Scope: Sendable { case panelsThatNameIt, everywhere, lists, details, listsAndDetails }
 
     /// Which objects a command can name.

@@ -4,7 +4,8 @@ import WarrenRecording
 package struct Precondition: Sendable {
     /// Why the condition is not met; nil if it is.
     package let refusal: @Sendable (any PanelContext) -> String?
-    /// Whether it asks for a feature of the broker. A panel whose feature is missing is hidden, not grey.
+    /// Whether the condition requires a feature of the broker. A panel whose feature is missing is hidden instead of
+    /// greyed out.
     package var isFeature = false
 
     package init(refusal: @escaping @Sendable (any PanelContext) -> String?) { self.refusal = refusal }

@@ -4,7 +4,7 @@ package import WarrenChanges
 package struct BlastRadius: Sendable {
     /// Above this number of messages, the user must type the queue's name.
     package static let typedNameLimit = 10_000
-    /// Older figures cannot be confirmed: a queue may have filled since.
+    /// A change cannot be confirmed with figures older than this, because a queue may have filled up since.
     package static let maxAge: Duration = .seconds(60)
 
     /// How many messages the change destroys; nil if the broker does not provide the number.
@@ -23,7 +23,7 @@ package struct BlastRadius: Sendable {
     package var readAt: Duration
     /// How much older the broker's own statistics may be.
     package var statisticsInterval: Duration
-    /// What the change will do, in whole sentences. `age` tells how old the figures are.
+    /// Describes what the change will do, in full sentences. `age` says how old the figures are.
     package let describe: @Sendable (_ age: String) -> [String]
 
     package init(
@@ -47,7 +47,7 @@ package struct BlastRadius: Sendable {
         let age = "\(Figures.age(max(.zero, now - readAt))) old"
         let lag = statisticsInterval > .zero ? ", statistics update every \(Figures.age(statisticsInterval))" : ""
         let own = describe(age + lag).map { (text: $0, role: ThemeRole.text) }
-        // A low screen cuts the last sentences, and the side effects are what the user does not expect.
+        // A short screen drops the last sentences, so the side effects, which the user does not expect, come early.
         return own.prefix(1) + unexpected + own.dropFirst()
     }
 

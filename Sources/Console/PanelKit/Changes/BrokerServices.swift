@@ -12,7 +12,7 @@ package struct BrokerServices: Sendable {
     package var mover: (any MessageMoving)?
     /// Reads the definitions of another broker; nil if this console cannot reach one.
     package var otherBrokers: OtherBroker.Reader?
-    /// Reports the figures of a context again and again, until the task is cancelled.
+    /// Reports the figures of a context periodically, until the task is cancelled.
     package var watchContext: Watch
     /// Run drills on this broker, and on a throw-away cluster.
     package var drills: (here: (any DrillRunning)?, apart: (any DrillRunning)?)
@@ -43,9 +43,11 @@ package struct BrokerServices: Sendable {
 
     package func worker<Kind: Worker>(_ type: Kind.Type) -> Kind { workers.worker(type, self) }
 
-    /// The endpoint as a type with an optional feature. Throws if it does not have the feature.
+    /// The endpoint as the protocol of an optional feature.
+    ///
+    /// - Throws: ``EndpointError/notBegun(_:reason:)`` if the endpoint does not support the feature.
     package func endpoint<Feature>(as _: Feature.Type) throws(EndpointError) -> Feature {
-        if let able = endpoint as? Feature { return able }
+        if let feature = endpoint as? Feature { return feature }
         throw .notBegun("the change", reason: "the endpoint does not support it")
     }
 }

@@ -1,16 +1,16 @@
 import WarrenChanges
 import WarrenMessagesModel
 
-/// The confirmation of several changes at once: what they hit together, with the numbers from the list.
+/// The confirmation of several changes at once. It shows their combined effect, using the numbers from the list.
 package struct BulkDialog: Sendable {
     package enum Focus: Hashable, Sendable { case cancel, field, confirm, option }
 
-    /// The changes with their words.
+    /// The changes and their description.
     package struct Variant: Sendable {
         package let mutations: [Mutation]
         /// Why the number of queues must be typed; nil if a key is enough.
         package var typingReason: String?
-        /// What the changes do, for the age of the figures as text.
+        /// Describes what the changes do. `age` says how old the figures are.
         package let words: @Sendable (_ age: String) -> [String]
 
         package init(
@@ -31,9 +31,9 @@ package struct BulkDialog: Sendable {
     package private(set) var keepsCopies = false
     /// One line for each object. They come last, because there may be many.
     package var objects: [String] = []
-    /// When the figures in the words were listed; nil if there are none.
+    /// When the figures in the description were read; nil if it has none.
     private let listedAt: Duration?
-    /// The undo that these changes carry out; nil if they are no undo.
+    /// The undo that these changes carry out; nil if they are not an undo.
     package let undo: Undo?
     package let openedAt: Duration
     /// The request for the side effects; nil until it is sent.
@@ -90,7 +90,7 @@ package struct BulkDialog: Sendable {
     /// The age of the figures; nil if there are none.
     private func age(at now: Duration) -> Duration? { listedAt.map { max(.zero, now - $0) } }
 
-    /// Whether the figures are too old to decide by.
+    /// Whether the figures are too old to base a decision on.
     package func isOutdated(at now: Duration) -> Bool { age(at: now).map { $0 > BlastRadius.maxAge } ?? false }
 
     private var stops: [Focus] {
@@ -108,7 +108,9 @@ package struct BulkDialog: Sendable {
         case (.backTab, _), (.up, _), (.left, .confirm): move(-1)
         case (" ", .option), (.enter, .option):
             guard let other = alternative else { break }
-            (variant, alternative, keepsCopies) = (other, variant, !keepsCopies)
+            alternative = variant
+            variant = other
+            keepsCopies.toggle()
             ticket = nil
             lookup = other.firstLookup
             field = TextField()

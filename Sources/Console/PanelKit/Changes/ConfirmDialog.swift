@@ -43,13 +43,14 @@ package struct ConfirmDialog: Sendable {
     private var isSwitched = false
     package private(set) var focus = Focus.cancel
     package private(set) var typedName = TextField()
-    /// Why the name must be typed. A number that falls later does not change this; an unknown number that turns out to
-    /// be small does.
+    /// Why the name must be typed. The requirement stays if the number of messages falls later. It is lifted only if an
+    /// unknown number turns out to be small.
     package private(set) var typingReason: TypingReason?
     /// Whether to tell the user that pasted text is refused.
     package private(set) var refusedPaste = false
 
-    /// Whether the user has already submitted the change in a form, so that only side effects are worth a question.
+    /// Whether the user has already submitted the change in a form. The dialog then asks only if there are side
+    /// effects.
     package let followsForm: Bool
 
     package init(_ mutation: Mutation, followsForm: Bool = false, at now: Duration, ticket: Ticket) {
@@ -67,7 +68,8 @@ package struct ConfirmDialog: Sendable {
         return mutation.options.filter { radius.allowsOptions || !$0.isCondition }
     }
 
-    /// The index of the first switch that is no condition, such as "keep a copy". Space reaches it from the buttons, because Tab comes to them first.
+    /// The index of the first switch that is not a condition, such as "keep a copy". Space toggles it while a button
+    /// has the focus, because Tab reaches the buttons first.
     package var copyOption: Int? { stops.contains(.name) ? nil : options.firstIndex { !$0.isCondition } }
 
     /// The change to send, with the way to undo it.
@@ -95,7 +97,8 @@ package struct ConfirmDialog: Sendable {
         return typingReason == nil || typedName.text == name
     }
 
-    /// Whether the reading is too old to decide by, as after the computer has slept. It is being read again then.
+    /// Whether the figures are too old to base a decision on, for example after the computer has slept. They are then
+    /// being read again.
     private func isOutdated(at now: Duration) -> Bool {
         if case .known(let radius) = lookup { now - radius.readAt > BlastRadius.maxAge } else { false }
     }
@@ -108,7 +111,7 @@ package struct ConfirmDialog: Sendable {
         return radius.isHarmless
     }
 
-    /// The object was read.
+    /// Records the result of reading the object, and updates whether its name must be typed.
     package mutating func read(_ result: Result<BlastRadius, EndpointError>) {
         isReadingAgain = false
         switch result {

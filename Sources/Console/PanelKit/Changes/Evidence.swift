@@ -16,7 +16,8 @@ package enum Evidence: Sendable {
 }
 
 extension Mutation {
-    /// Whether the broker shows the change. Nil if it cannot tell or does not answer: the console asks again.
+    /// Whether the broker's state shows that the change was made. Nil if the state is inconclusive or the broker does
+    /// not answer, in which case the console asks again.
     package func isDone(at endpoint: any Inspecting) async -> Bool? {
         do throws(EndpointError) {
             return try await readEvidence(at: endpoint)
@@ -33,7 +34,7 @@ extension Mutation {
             let queue = try await endpoint.existingQueue(id)
             return queue?.isDown == true ? nil : (queue != nil) == exists
         case .emptyQueue(let id):
-            // Messages prove nothing: they may have come after the purge.
+            // A queue with messages is inconclusive, because they may have arrived after the purge.
             let queue = try await endpoint.queue(vhost: id.vhost, name: id.name)
             return !queue.isDown && queue.messagesReady == 0 ? true : nil
         case .member(let id, let node, let exists):

@@ -3,7 +3,7 @@ package import WarrenChanges
 // What the panels of users, permissions, vhosts, parameters and definitions share.
 
 extension Mutation {
-    /// Removes one setting, after a confirmation with what `read` finds.
+    /// Removes one setting, after a confirmation that shows the result of `read`.
     package static func clear(
         _ noun: String, _ id: Setting.ID, title: String? = nil,
         read: @escaping @Sendable (any Inspecting) async throws(EndpointError) -> BlastRadius
@@ -29,11 +29,11 @@ extension PanelContext {
 
 /// The limits of a user or of a vhost, as a form has changed them.
 package struct LimitChanges: Hashable, Sendable {
-    /// The limits that get a new value, and those that end.
+    /// The limits that get a new value, and those that are removed.
     package private(set) var changed: [LimitInfo] = []
     package private(set) var removed: [LimitInfo] = []
 
-    /// A field for each limit, labelled with its name. A negative limit is none.
+    /// A field for each limit, labelled with its name. A negative value means no limit.
     package static func fields(_ names: [String], _ known: [String: Int]) -> [Form.Field] {
         names.map { name in
             .text(FieldKey(name), known[name].flatMap { $0 < 0 ? nil : "\($0)" } ?? "").hint(
@@ -64,7 +64,7 @@ package struct LimitChanges: Hashable, Sendable {
         changed.map { .set(setting($0)) } + removed.map { .clear(setting($0).id) }
     }
 
-    /// For the action log: the new values, and null for a limit that ends.
+    /// The new values for the action log, with null for a limit that is removed.
     package var logged: [String: JSONValue] {
         Dictionary(changed.map { ($0.name, .integer($0.value)) } + removed.map { ($0.name, .null) }) { $1 }
     }
@@ -103,8 +103,8 @@ extension Form {
     /// Checks the name of a new user, vhost or parameter. Saving would silently replace one that exists.
     package static func check(newName name: String, field: FieldKey, of noun: String, taken: [String]) throws(Problem) {
         if name.isEmpty { throw Problem(field, "a \(noun) needs a name") }
-        if name.utf8.count > 255 { throw Problem(field, "\(name.utf8.count) bytes; the limit for a name is 255") }
-        // An HTTP server takes these for folders of the path.
+        try checkLength(ofName: name, field: field)
+        // An HTTP server treats these as relative path segments.
         if name == "." || name == ".." { throw Problem(field, "the management API cannot address this name") }
         if taken.contains(name) { throw Problem(field, "this \(noun) already exists; select it to edit it") }
     }

@@ -2,7 +2,7 @@ package import WarrenChanges
 import WarrenDrillModel
 import WarrenMessagesModel
 
-/// One change of the broker: its words, its target, what it affects, what it performs and how it is undone.
+/// One change to the broker: its description, its target, what it affects, how it is performed and how it is undone.
 ///
 /// The panel of the changed object declares it, such as ``purgeQueue(_:)``. Every change passes the same steps: the
 /// read-only check, a form or a confirmation, the action log, ``perform``, and a status message.
@@ -14,7 +14,7 @@ package struct Mutation: Sendable {
     /// What it does to the broker, for the check of its ``SideEffects``. Empty only if it leaves the broker as it is.
     package var changes: [Change]
     package var kind: Kind
-    /// Its settings for the action log. Never a message body: it may be confidential.
+    /// Its settings for the action log. They never include a message body, which may be confidential.
     package var logged: [String: JSONValue]
     /// What is sent, if ``logged`` leaves out a part of it. Only used to compare two changes.
     package var request: (any Hashable & Sendable)?
@@ -33,7 +33,8 @@ package struct Mutation: Sendable {
     package var willStart: @Sendable (any PanelContext) -> [PanelEffect]
     /// Makes the change.
     package var perform: Work
-    /// Takes the place of ``perform`` once the user has given the ``SideEffects/needsOwnConfirmation`` confirmation.
+    /// Replaces ``perform`` after the user has confirmed a change for which ``SideEffects/needsOwnConfirmation`` is
+    /// true.
     package var performAtOwnRisk: Work?
     /// How to find out later whether the change was made, if the broker does not answer; nil if no state shows that.
     package var evidence: Evidence?
@@ -101,7 +102,7 @@ package struct Mutation: Sendable {
         package init(name: String) { self.name = name }
     }
 
-    /// The words for a change.
+    /// How a change is described to the user.
     package struct Words: Hashable, Sendable {
         /// "purge", "publish to".
         package let verb: String
@@ -109,10 +110,12 @@ package struct Mutation: Sendable {
         package let inProgress: String
         /// The kind of its target: "queue".
         package let noun: String
-        /// The name of its target for a person.
+        /// The display name of its target.
         package let title: String
         /// The label of the button that confirms it; nil for the verb.
         package var button: String?
+        /// Whether the target is a queue.
+        package private(set) var isAboutQueue = false
 
         package init(verb: String, inProgress: String, noun: String, title: String, button: String? = nil) {
             self.verb = verb
@@ -120,6 +123,12 @@ package struct Mutation: Sendable {
             self.noun = noun
             self.title = title
             self.button = button
+        }
+
+        /// The words for a change to a queue. `queue` becomes the ``title``.
+        package init(verb: String, inProgress: String, queue: String, button: String? = nil) {
+            self.init(verb: verb, inProgress: inProgress, noun: "queue", title: queue, button: button)
+            isAboutQueue = true
         }
     }
 
@@ -209,14 +218,17 @@ package struct Undo: Sendable {
         self.refusal = refusal
     }
 
-    /// Whether another undo is needless once this one is done. One with a copy of its own has other messages to restore.
+    /// Whether this undo makes another one unnecessary. An undo with its own safety copy is still needed, because it
+    /// restores different messages.
     package func settles(_ other: Undo) -> Bool {
-        other.target == target && other.steps.allSatisfy { $0.job == nil || steps.contains($0) }
+        guard other.target == target else { return false }
+        return other.steps.allSatisfy { $0.job == nil || steps.contains($0) }
     }
 }
 
 extension Mutation {
-    /// The same change for a form that shows what it will do. If that was not shown in time, it asks about any warning.
+    /// The same change, marked so that its form previews the effects. If the preview was not shown in time, any warning
+    /// leads to a confirmation.
     package var withPreview: Mutation {
         var mutation = self
         mutation.hasPreview = true

@@ -1,6 +1,6 @@
 package import WarrenConfig
 
-/// Decides whether changes of the broker are allowed at all, before any confirmation.
+/// Decides whether changes to the broker are allowed at all, before any confirmation.
 package struct WriteGuard: Hashable, Sendable {
     /// Whether the console was opened read-only.
     package var isReadOnly: Bool

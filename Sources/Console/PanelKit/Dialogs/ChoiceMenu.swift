@@ -5,7 +5,7 @@ package struct ChoiceMenu: PanelDialog {
     package let verb: String
     /// The key that has opened the menu. It moves to the next line.
     package let key: Key
-    /// A mark that is the name of a key chooses its line.
+    /// The lines of the menu. If a line's mark is the name of a key, pressing that key selects the line.
     package let choices: [(mark: String, text: String)]
     package var cursor: Int
     package let choose: @Sendable (_ place: Int, any PanelContext) -> [PanelEffect]

@@ -1,10 +1,10 @@
-/// Something that lies over the panel and receives the keys.
+/// Something that is drawn on top of the panel and receives the keys.
 package protocol Dialog: Sendable {
     /// The keys that it understands, for the footer.
     var hints: [KeyHint] { get }
     /// What the monitor must poll while it is open.
     var resources: Set<Resource> { get }
-    /// Whether the rows stand still while it is open.
+    /// Whether the rows keep their order while it is open.
     var freezesRows: Bool { get }
     /// Whether it prepares a change. Then it closes if the console switches to another endpoint.
     var preparesChange: Bool { get }
@@ -26,7 +26,7 @@ extension Dialog {
 
 /// A dialog of a panel. ``PanelEffect/dialog(_:)`` opens it.
 package protocol PanelDialog: Dialog {
-    /// Handles a key. Among the effects is the dialog's next value, or its end.
+    /// Handles a key. The returned effects replace the dialog with its next value, or close it.
     func handle(_ key: Key, _ state: any PanelContext) -> [PanelEffect]
     /// Draws it on the whole screen, after everything else.
     func draw(_ state: any PanelContext, _ canvas: inout Canvas)

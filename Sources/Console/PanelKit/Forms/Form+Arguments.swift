@@ -15,7 +15,9 @@ extension Form {
             guard !name.isEmpty, rest.dropFirst(name.count).first == "=" else {
                 throw Problem(field, "'\(rest.prefix { $0 != " " })' is not name=value")
             }
-            guard name.utf8.count <= 255 else { throw Problem(field, "a name is limited to 255 bytes") }
+            guard name.utf8.count <= maxNameBytes else {
+                throw Problem(field, "a name is limited to \(maxNameBytes) bytes")
+            }
             guard arguments[name] == nil else { throw Problem(field, "\(name) appears twice") }
             rest = rest.dropFirst(name.count + 1)
             let typed = String(firstValue(of: rest))
@@ -33,7 +35,7 @@ extension Form {
         return arguments
     }
 
-    /// Throws unless the field of the file names one. In a shell, `-` would be standard input or output.
+    /// Checks that the file field names a file. `-`, which means standard input or output in a shell, is rejected.
     package static func checkFile(in fields: [Field]) throws(Problem) {
         let name = fields[.file].text
         if name.isEmpty { throw Problem(.file, "enter the name of a file") }
@@ -77,7 +79,7 @@ extension Form {
         }
     }
 
-    /// Nil if the text begins like JSON but is none.
+    /// Parses a typed value; nil if the text begins like JSON but is not valid JSON.
     private static func value(_ text: String, isText: Bool) -> JSONValue? {
         if isJSON(text) { return try? JSONDecoder().decode(JSONValue.self, from: Data(text.utf8)) }
         if isText { return .string(text) }

@@ -30,8 +30,8 @@ extension Form {
             sequel: { fields throws(Problem) in .step(try step(fields)) })
     }
 
-    /// Whether this form would send a change if it had other fields. Equal titles do not tell that: two vhosts may have
-    /// objects of the same name.
+    /// Whether this form would send `mutation` if it were filled in with `others`. Comparing titles is not enough,
+    /// because two vhosts may have objects with the same name.
     package func sends(_ mutation: Mutation, with others: [Field]) -> Bool {
         guard others.map(\.key) == fields.map(\.key), case .change(let own)? = try? make(others) else {
             return false
@@ -39,10 +39,18 @@ extension Form {
         return own == mutation
     }
 
+    /// Names and routing keys are AMQP short strings, which hold at most this many bytes.
+    static let maxNameBytes = 255
+
+    static func checkLength(ofName name: String, field: FieldKey) throws(Problem) {
+        guard name.utf8.count > maxNameBytes else { return }
+        throw Problem(field, "\(name.utf8.count) bytes; the limit for a name is \(maxNameBytes)")
+    }
+
     /// Checks the name of a new object.
     package static func check(name: String, field: FieldKey, what: String) throws(Problem) {
         if name.isEmpty { throw Problem(field, "\(what) needs a name") }
-        if name.utf8.count > 255 { throw Problem(field, "\(name.utf8.count) bytes; the limit for a name is 255") }
+        try checkLength(ofName: name, field: field)
         if name.hasPrefix("amq.") { throw Problem(field, "names that begin with \"amq.\" are reserved") }
     }
 
@@ -58,7 +66,8 @@ extension Form {
 
     /// Checks a routing key.
     package static func check(key: String, field: FieldKey) throws(Problem) {
-        if key.utf8.count > 255 { throw Problem(field, "\(key.utf8.count) bytes; the limit for a key is 255") }
+        guard key.utf8.count > maxNameBytes else { return }
+        throw Problem(field, "\(key.utf8.count) bytes; the limit for a key is \(maxNameBytes)")
     }
 }
 

@@ -11,7 +11,7 @@ extension Form {
         package var value: Value
         /// What to enter, shown while the field is focused.
         package private(set) var hint: String?
-        /// The choice to make while the user has made none, given all fields of the form.
+        /// Derives the choice from the other fields, until the user makes a choice.
         private var lead: (@Sendable ([Field]) -> String?)?
         /// The names that the field completes; nil for none.
         package private(set) var names: Names?
@@ -42,7 +42,7 @@ extension Form {
             return field
         }
 
-        /// A text of several lines. ctrl-p takes one of the `earlier` texts after the other.
+        /// A text of several lines. ctrl-p cycles through the `earlier` texts.
         package static func lines(_ key: FieldKey, earlier: [String]) -> Field {
             var field = Field(key, .text(TextField(maximumLength: maxText, takesLines: true)))
             field.earlier = earlier
@@ -86,7 +86,7 @@ extension Form {
             return field
         }
 
-        /// The same choice, following the other fields until the user makes it.
+        /// The same choice field, whose value is derived from the other fields until the user changes it.
         package func following(_ lead: @escaping @Sendable ([Field]) -> String?) -> Field {
             var field = self
             field.lead = lead
@@ -133,7 +133,7 @@ extension Form {
         package mutating func press(_ key: Key) {
             switch value {
             case .text where key == .control("p") && !earlier.isEmpty:
-                // What was typed comes round again.
+                // Keep the typed text in the cycle, so that the user can return to it.
                 earlier += text.isEmpty ? [] : [text]
                 value = .text(TextField(text: earlier.removeFirst(), maximumLength: Self.maxText, takesLines: true))
             case .text(var field):
@@ -141,7 +141,12 @@ extension Form {
                 field.handle(key)
                 edited(field)
             case .choice(let choices, let index):
-                let step = key == .left ? -1 : key == .right || key == " " ? 1 : 0
+                let step =
+                    switch key {
+                    case .left: -1
+                    case .right, " ": 1
+                    default: 0
+                    }
                 if step != 0 { lead = nil }
                 value = .choice(choices, (index + step + choices.count) % choices.count)
             case .flag(let isOn):
@@ -178,11 +183,11 @@ extension Form {
         package func completions(_ fields: [Field], _ monitor: MonitorState) -> [String] {
             guard let names, case .text(let field) = value, field.cursor == field.text.count else { return [] }
             let beginning = typed.beginning
-            // Names that differ in their bytes are two names, even if Unicode calls them equal.
+            // Names that differ in their bytes are different names, even if Unicode considers them equal.
             var seen: Set<[UInt8]> = []
-            let found = names.candidates(beginning, fields, monitor).filter {
-                !$0.isEmpty && (beginning.isEmpty || $0.contains(beginning)) && Self.holds($0)
-                    && seen.insert(Array($0.utf8)).inserted
+            let found = names.candidates(beginning, fields, monitor).filter { name in
+                let matches = beginning.isEmpty || name.contains(beginning)
+                return matches && !name.isEmpty && Self.holds(name) && seen.insert(Array(name.utf8)).inserted
             }.sorted { (beginning.isEmpty ? 0 : $0.count, $0) < (beginning.isEmpty ? 0 : $1.count, $1) }
             return found.filter { $0.hasPrefix(beginning) } + found.filter { !$0.hasPrefix(beginning) }
         }
@@ -202,7 +207,7 @@ extension Form {
         package var resources: Set<Resource>
         /// Whether the field holds several names with spaces between them.
         package let areWords: Bool
-        /// What to say of a typed text in place of the field's hint.
+        /// Returns a note about the typed text, which replaces the field's hint.
         package var note: @Sendable (String) -> String?
         /// The names, given the beginning of one and all fields of the form.
         package let candidates: @Sendable (_ beginning: String, [Field], MonitorState) -> [String]

@@ -1,5 +1,8 @@
 extension Form {
-    /// The keys that work in the focused place.
+    /// How many lines of a long text are shown at a time.
+    private static let maxFieldLines = 6
+
+    /// The keys that work in the focused field or button.
     package var hints: [KeyHint] {
         let edit: [KeyHint] =
             switch focused?.value {
@@ -35,10 +38,10 @@ extension Form {
         let label = TextWidth.padRight(field.label, labelWidth - 1)
         switch field.value {
         case .text(let text):
-            // Of a long text the lines around the cursor are shown, each with its number.
+            // A long text shows only the lines around the cursor, each with its line number.
             let (all, cursor) = (field.isSecret ? text.masked : text).lines
-            let first = max(0, min(cursor - 2, all.count - 6))
-            return all.enumerated().dropFirst(first).prefix(6).map { place, line in
+            let first = max(0, min(cursor - 2, all.count - Self.maxFieldLines))
+            return all.enumerated().dropFirst(first).prefix(Self.maxFieldLines).map { place, line in
                 let name = place == first ? label : TextWidth.padLeft("\(place + 1)", labelWidth - 1)
                 return .field(name + " ", line, isFocused: isFocused && place == cursor, width: width - labelWidth)
             }

@@ -26,7 +26,7 @@ package struct Form: Sendable {
     package var summary: [String] { summarize(fields) }
     private var summarize: @Sendable ([Field]) -> [String] = { _ in [] }
     package private(set) var openedAt: Duration
-    /// The focused field. After the last field follow the Cancel button and then the button that sends.
+    /// The index of the focused field. The Cancel button and the submit button follow the last field.
     package private(set) var focus = 0
     /// Whether the user has tried to send it: from then on, errors are shown.
     package private(set) var wasTried = false

@@ -14,7 +14,7 @@ package struct KnownSettings: Sendable {
         /// A number with one of the units Y, M, D, h, m and s.
         case age
 
-        /// Whether digits are text too, as in the routing key `404`.
+        /// Whether a value made of digits is still a string, as the routing key `404` is.
         var isText: Bool {
             switch self {
             case .number, .flag: false
@@ -22,7 +22,7 @@ package struct KnownSettings: Sendable {
             }
         }
 
-        /// Why it does not take a value, after "'3,' is"; nil if it does.
+        /// Why a value is invalid, worded to follow "'VALUE' is"; nil if it is valid.
         package func refusal(of value: JSONValue) -> String? {
             switch (self, value) {
             case (.number(let least, _), .integer(let number)): number < least ? "less than \(least)" : nil
@@ -43,7 +43,7 @@ package struct KnownSettings: Sendable {
     private static let milliseconds = Kind.number(atLeast: 0, unit: "milliseconds")
     private static let bytes = Kind.number(atLeast: 0, unit: "bytes")
 
-    /// Settings that are policy keys, and with `x-` arguments of a queue.
+    /// Settings that are policy keys and, with the prefix `x-`, also queue arguments.
     private static let common: [String: Kind] = [
         "message-ttl": milliseconds, "expires": .number(atLeast: 1, unit: "milliseconds"),
         "max-length": .number(atLeast: 0), "max-length-bytes": bytes,
@@ -79,7 +79,7 @@ package struct KnownSettings: Sendable {
     /// argument that they do not know, so the limit that the user wants would silently not apply.
     func meant(by name: String, value: JSONValue) -> String? {
         let plain = name.lowercased().replacing("_", with: "-")
-        // A binding's other arguments are the names of headers: "match" and "x-batch" are no mistakes.
+        // A binding's other arguments are header names, so "match" and "x-batch" are not typos.
         if let match = kinds["x-match"] {
             let isMeant = plain.hasPrefix("x-") && match.refusal(of: value) == nil
             return isMeant ? Spelling.nearest(to: plain, among: kinds.keys) : nil

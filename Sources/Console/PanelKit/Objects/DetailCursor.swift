@@ -30,7 +30,7 @@ package struct DetailCursor: Sendable {
         select(line: wanted, in: lines, height: height)
     }
 
-    /// Moves to the head of the next part, or of the one before; past the last comes the first.
+    /// Moves to the next or the previous section, wrapping around at the ends.
     package mutating func turn(_ step: Int, in lines: [ObjectDetail.Line], height: Int) {
         let heads = lines.indices.filter { if case .head = lines[$0] { true } else { false } }
         guard !heads.isEmpty else { return }
@@ -38,7 +38,7 @@ package struct DetailCursor: Sendable {
         let here = heads.lastIndex { $0 <= line }
         let next = here.map { ($0 + step + heads.count) % heads.count } ?? (step > 0 ? 0 : heads.count - 1)
         select(line: heads[next] + (heads[next] + 1 < lines.count ? 1 : 0), in: lines, height: height)
-        // The part begins at the top of the screen, as far as there are lines.
+        // Scroll the section to the top of the screen, if enough lines follow it.
         top = min(heads[next], max(0, lines.count - height))
     }
 
@@ -48,8 +48,8 @@ package struct DetailCursor: Sendable {
         top = RowWindow.top(previous: top, selected: line, visible: height, count: lines.count)
     }
 
-    /// Moves the selection to the present line of its link: the nearest, because several lines may have the same link,
-    /// such as the settings of one policy. If the link is gone, it is no longer selected.
+    /// Moves the selection to the line that now has its link. Several lines may have the same link, such as the
+    /// settings of one policy, so the nearest is chosen. If the link is gone, it is no longer selected.
     package mutating func settle(_ lines: [ObjectDetail.Line]) {
         guard let link else { return }
         let places = lines.indices.filter { lines[$0].link == link }

@@ -1,11 +1,14 @@
 /// Something by which a list can be sorted.
 package struct SortKey: Hashable, Sendable {
+    /// Identifies it in the user's saved preferences. Unlike the title, it must never change.
+    package let id: String
     /// Its name in the sort menu.
     package let title: String
     /// The column that shows it; nil if none does.
     package let column: Int?
 
-    package init(title: String, column: Int?) {
+    package init(id: String, title: String, column: Int?) {
+        self.id = id
         self.title = title
         self.column = column
     }
@@ -33,8 +36,8 @@ package protocol ListArranger: Sendable {
     /// The order that the user has chosen for the open list. The rows may still have the previous one.
     func wantedOrder(_ state: any PanelContext) -> ListOrder?
 
-    /// The page to request for another order, after a change of the filter, and for the next or the previous page. Nil if
-    /// no request is needed, or there is no such page.
+    /// These three return the page to request for a new order, for a new filter, and for the next or the previous page.
+    /// They return nil if no request is needed or there is no such page.
     func request(orderedBy order: ListOrder, _ state: any PanelContext) -> QueuePageRequest?
     func requestAfterFilter(_ state: any PanelContext) -> QueuePageRequest?
     func request(turning step: Int, _ state: any PanelContext) -> QueuePageRequest?
@@ -51,7 +54,7 @@ package protocol ListArranger: Sendable {
     /// The totals of all objects that pass the filter, if they are known although only a page is loaded.
     func totals(_ state: any PanelContext) -> String?
 
-    /// How many objects the filter that is being typed lets pass, if it is applied to more than those that are loaded.
+    /// How many objects match the filter that is being typed; nil if it is applied only to the loaded objects.
     func matches(_ text: String, _ monitor: MonitorState) -> String?
 
     /// The objects of this name, if names are known beyond the loaded objects.
@@ -77,7 +80,7 @@ package struct LocalArranger: ListArranger {
     package init() {}
 
     package func sortKeys(_ columns: [Column<ObjectRow>]) -> [SortKey] {
-        columns.enumerated().map { SortKey(title: $0.element.wholeTitle, column: $0.offset) }
+        columns.enumerated().map { SortKey(id: $0.element.id, title: $0.element.wholeTitle, column: $0.offset) }
     }
 
     package func wantedOrder(_ state: any PanelContext) -> ListOrder? { state.list.order }

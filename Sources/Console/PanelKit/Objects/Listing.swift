@@ -77,7 +77,7 @@ package final class Listing: Sendable {
         // Where the broker filters too, it knows only the names.
         let searchesColumns = !arranger.sendsFilter
         self.rows = { state in
-            // The queues have their words already, and only the selected one needs them.
+            // Rows without a description are skipped. Those are the queues, which describe only the selected row.
             rows(items(state).value?.items ?? [], state).map {
                 ($0.words.isEmpty ? $0 : $0.explained(by: state.problems[$0.ref])).erased
             }
@@ -144,6 +144,6 @@ extension MonitorState {
 }
 
 extension Sample {
-    /// Why a box has no rows of this list yet; nil if the list has arrived.
+    /// The text that a box shows until this list has arrived; nil once it has.
     package var absence: String? { value == nil ? error?.message ?? "Loading …" : nil }
 }

@@ -2,6 +2,7 @@ extension ObjectDetail {
     /// The width of the labels before their values.
     package static let labelWidth = 22
     private static let minColumnWidth = 36
+    private static let maxColumns = 4
     /// Blanks between two columns.
     static let columnGap = 3
 
@@ -31,15 +32,15 @@ extension ObjectDetail {
     func columnCount(width: Int) -> Int {
         if needsWholeWidth { return 1 }
         let widest = lines.reduce(Self.minColumnWidth) { max($0, $1.width) }
-        return min(4, max(1, (width + Self.columnGap) / (widest + Self.columnGap)))
+        return min(Self.maxColumns, max(1, (width + Self.columnGap) / (widest + Self.columnGap)))
     }
 
-    /// The indices of the lines in each column, for columns that are as low as possible. A column ends before a head
+    /// The indices of the lines in each column, making the columns as short as possible. A column ends before a heading
     /// if that fits into `maxRows`.
     package func columns(width: Int, maxRows: Int) -> [Range<Int>] {
         let count = columnCount(width: width)
         let even = max(1, (lines.count + count - 1) / count)
-        // The blank between two columns takes no row, so fewer rows than an even share may do.
+        // A blank line at a column break takes no row, so fewer rows than an even share may be enough.
         for height in stride(from: max(1, min(even, maxRows)), through: min(maxRows, even + 6), by: 1) {
             let columns = columnsOfParts(height: height)
             if columns.count <= count { return columns }
@@ -54,7 +55,8 @@ extension ObjectDetail {
     }
 
     private func columnsOfParts(height: Int) -> [Range<Int>] {
-        var (columns, start): ([Range<Int>], Int) = ([], 0)
+        var columns: [Range<Int>] = []
+        var start = 0
         while start < lines.count {
             let limit = min(start + height, lines.count)
             let blank = limit == lines.count ? nil : (start + 1...limit).last { lines[$0] == .empty }

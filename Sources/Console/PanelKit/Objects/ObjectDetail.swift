@@ -9,11 +9,10 @@ package struct ObjectDetail: Sendable {
         case row(String, ThemeRole, Link?)
         case empty
 
-        /// Its link; nil if it has none.
         package var link: Link? { if case .row(_, _, let link) = self { link } else { nil } }
     }
 
-    /// The link of a line.
+    /// What the user can open or unbind from a line.
     package struct Link: Hashable, Sendable {
         /// The binding that it stands for.
         package var binding: BindingInfo?
@@ -26,7 +25,7 @@ package struct ObjectDetail: Sendable {
     }
 
     package var lines: [Line]
-    /// What a person calls the object; nil for its name.
+    /// The display name of the object; nil to use its name.
     package var title: String?
     /// Whether its lines are too long to flow in columns.
     package var needsWholeWidth = false

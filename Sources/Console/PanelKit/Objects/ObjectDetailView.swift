@@ -14,7 +14,8 @@ package enum ObjectDetailView {
         }
         var charts = state.charts(of: ref)
         var area = whole.top(boxHeight(detail, hasCharts: !charts.isEmpty, canvas.size))
-        if charts.isEmpty || (state.isTall && whole.rows - area.rows > (charts.isEmpty ? 0 : TimeChart.maxRows)) {
+        let hasRowsBeyondCharts = state.isTall && whole.rows - area.rows > TimeChart.maxRows
+        if charts.isEmpty || hasRowsBeyondCharts {
             area = RelatedObjects.fill(whole, under: neededRows(detail, in: whole.size), state, &canvas) {
                 state.relatedObjects(of: ref).with(charts)
             }
@@ -80,8 +81,8 @@ package enum ObjectDetailView {
         }
     }
 
-    /// The rows of the box with the lines. The charts get the rest: a quarter of a tall panel at least, and on a low
-    /// panel only what the lines leave.
+    /// The height of the box with the detail's lines. The charts get the remaining rows. On a tall panel they get at
+    /// least a quarter of the height, and on a short panel only the rows that the lines do not need.
     private static func boxHeight(_ detail: ObjectDetail, hasCharts: Bool, _ size: Size) -> Int {
         guard hasCharts else { return size.rows }
         let most = size.rows < 24 ? size.rows : size.rows - size.rows / 4

@@ -3,13 +3,13 @@
 /// The selection is an identity, never a row number, because rows appear, disappear and move.
 package struct ObjectList: Sendable {
     package let panel: PanelID
-    /// Nil for a panel that is no list.
+    /// Nil for a panel that is not a list.
     package let type: (any ListPanel.Type)?
     /// All loaded objects, before the filter.
     package private(set) var loaded: [ObjectRow] = []
     /// The objects that are shown, in their order.
     package private(set) var rows: [ObjectRow] = []
-    /// The totals of the rows, as text. Like the next figure, they are made only while the panel is open.
+    /// The totals of the rows, as text. Like ``longestCells``, they are computed only while the panel is open.
     package private(set) var totals = ""
     /// The width of the longest text in each column.
     package private(set) var longestCells: [Int] = []
@@ -66,8 +66,12 @@ package struct ObjectList: Sendable {
 
     // MARK: Updates
 
-    /// Updates the rows from the monitor. `preview` is a filter that is being typed. `frozen`, while a dialog is open,
-    /// keeps the rows and their order; only their values change. With `hasSameObjects` only the filter has changed.
+    /// Updates the rows from the monitor.
+    ///
+    /// - Parameter preview: The filter that is being typed, if any.
+    /// - Parameter frozen: Whether to keep the rows and their order and update only their values, as while a dialog is
+    ///   open.
+    /// - Parameter hasSameObjects: Whether only the filter has changed.
     package mutating func update(_ state: any PanelContext, preview: String?, frozen: Bool, hasSameObjects: Bool) {
         guard let listing else { return }
         if !hasSameObjects { loaded = listing.rows(state) }
@@ -86,13 +90,14 @@ package struct ObjectList: Sendable {
                 let urgent = rows.filter(\.isUrgent).sorted { $0.role == .critical && $1.role != .critical }
                 rows = urgent + rows.filter { $0.isProblem && !$0.isUrgent }
             }
-            // Remove the marks of objects that are no longer listed: otherwise an action would hit objects that the
-            // user does not see.
+            // Unmark the objects that are no longer listed. Otherwise an action would affect objects that the user
+            // cannot see.
             if !marks.isEmpty { marks.formIntersection(rows.map(\.ref)) }
         }
 
         if panel == state.panel {
-            (totals, longestCells) = (listing.totals(rows), Table.longestCells(of: rows, in: listing.columns))
+            totals = listing.totals(rows)
+            longestCells = Table.longestCells(of: rows, in: listing.columns)
         }
         settleSelection()
         if !frozen, let awaited, let row = rows.firstIndex(where: { $0.ref == awaited }) { select(row: row) }

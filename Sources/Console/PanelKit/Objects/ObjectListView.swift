@@ -34,7 +34,7 @@ package enum ObjectListView {
         if !list.marks.isEmpty { parts.append(("\(list.marks.count) marked", .badge)) }
         if list.problemsOnly { parts.append((scope.isWhole ? "only problems" : "only problems on this page", .badge)) }
         if !list.rows.isEmpty, let hidden = state.monitor.hidden(from: list.panel) { parts.append((hidden, .warning)) }
-        // A part that the upper border would cut stands in the lower one.
+        // The parts that do not fit in the upper border move to the lower border.
         var room = box.columns - 4
         let upper = parts.prefix { part in
             room -= TextWidth.of(part.0) + 2

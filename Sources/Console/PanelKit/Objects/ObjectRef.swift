@@ -23,7 +23,7 @@ package struct ObjectRef: Hashable, Sendable {
         self.presentation = presentation
     }
 
-    /// Its name for a person. Only the default exchange and the tree of all exchanges have none.
+    /// Its display name. Only the default exchange and the tree of all exchanges have an empty name.
     package var name: String {
         guard id.name.isEmpty else { return id.name }
         return id.vhost.isEmpty ? "of all exchanges" : "(default)"

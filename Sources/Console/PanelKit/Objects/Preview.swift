@@ -1,6 +1,6 @@
 /// What a panel shows of the selected row under its list: a box with the row's sentence and its detail, then charts.
 package struct Preview {
-    /// A box that stands beside the detail, or under it on a narrow screen.
+    /// A box that is drawn beside the detail, or below it on a narrow screen.
     package struct Aside {
         package let size: Size
         package let draw: (Rect, inout Canvas) -> Void
@@ -24,7 +24,7 @@ package struct Preview {
         self.showsEnd = showsEnd
     }
 
-    /// The rows of a box with a sentence of two lines. A lower area needs no detail and no charts.
+    /// The height of a box with a two-line sentence. An area this short shows no detail and no charts.
     static let sentenceRows = 4
     /// The least width of the detail's box beside another box.
     private static let minWidth = 76
@@ -61,7 +61,8 @@ package struct Preview {
             }
             charts = []
         }
-        // Charts take what the lines leave, and from a long detail half of the area, or a quarter of a tall one.
+        // Charts get the rows that the lines do not need. If the detail is long, they get half of the area, or a
+        // quarter of a tall one.
         let most = state.isTall ? rest.rows - max(TimeChart.minRows, rest.rows / 4) : rest.rows / 2
         var height = max(minRows, 3, 2 + sentence.count, min(needed, most))
         if charts.isEmpty || rest.rows - height < TimeChart.minRows { height = rest.rows }
@@ -85,7 +86,7 @@ package struct Preview {
         var columns =
             showsEnd
             ? [detail.lines.indices.suffix(area.rows)] : detail.columns(width: area.columns, maxRows: area.rows)
-        // A head without its lines says nothing.
+        // Do not end with a heading whose lines are cut off.
         if let last = columns.last, last.upperBound < detail.lines.count, case .head? = detail.lines[last].last {
             columns[columns.count - 1] = last.dropLast()
         }

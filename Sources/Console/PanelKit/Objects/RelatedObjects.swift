@@ -6,7 +6,7 @@ package struct RelatedObjects {
         private let count: Int
         private let drawRows: (Rect, _ isOld: Bool, inout Canvas) -> Void
 
-        /// `row` is called only for the items on the screen. `empty` stands in place of no items.
+        /// `row` is called only for the items on the screen. `empty` is shown if there are no items.
         package init<Item, Shown>(
             _ title: String, _ items: [Item], _ columns: [Column<Shown>], empty: String = "None.",
             row: @escaping (Item) -> Shown
@@ -29,7 +29,7 @@ package struct RelatedObjects {
             self.init(title, items, columns, empty: empty) { $0 }
         }
 
-        /// With the border and the heads.
+        /// The height that shows all items, including the border and the column titles.
         fileprivate var wantedRows: Int { Self.frame + count }
         private static let frame = 3
 
@@ -51,7 +51,7 @@ package struct RelatedObjects {
     /// The same, with the charts of the object first.
     package func with(_ own: [TimeChart]) -> Self { Self(lists: lists, charts: own + charts) }
 
-    /// Fewer spare rows stay with the detail.
+    /// If fewer rows than this are spare, the detail keeps them.
     private static let minRows = 6
 
     /// Draws into the rows of an area that a box does not need, and returns the area of that box. `make` runs only if
@@ -66,7 +66,7 @@ package struct RelatedObjects {
         var rest = area.below(needed + chartRows)
         TimeChart.draw(charts, state, in: area.below(needed).top(chartRows), &canvas)
         for (place, list) in related.lists.enumerated() {
-            // A long list leaves the later ones their share.
+            // A long list leaves a fair share of the rows to the lists after it.
             let later = related.lists.dropFirst(place + 1)
             let kept = later.reduce(0) { $0 + min($1.wantedRows, rest.rows / (later.count + 1)) }
             let rows = min(list.wantedRows, max(rest.rows - kept, min(rest.rows, minRows)))

@@ -2,14 +2,14 @@
 package struct Row<Item: Sendable>: Sendable {
     package let ref: ObjectRef
     package var item: Item
-    /// Whether the column of the vhost has its name.
+    /// Whether the vhost column shows the row's vhost.
     package var showsVhost: Bool
-    /// An explanation for the user; `role` tells how serious it is.
+    /// An explanation for the user. `role` shows how serious it is.
     package var words: String
     package var role: ThemeRole
     /// Whether the row comes first among the problems.
     package var isUrgent: Bool
-    /// Whether the row follows all others in the order that its list begins with.
+    /// Whether the row is listed after all others while the list has its default order.
     package var comesLast = false
 
     package var isProblem: Bool { role == .warning || role == .critical }
@@ -53,5 +53,5 @@ extension Column<ObjectRow> {
     /// The column before the name, in a list of objects that belong to a vhost.
     static let vhost = text("VHOST", 6, 0, "the virtual host, if several are listed") {
         $0.showsVhost ? $0.ref.id.vhost : ""
-    }.leading.hiddenIfEmpty.styled(.dim).searched
+    }.id("vhost").leading.hiddenIfEmpty.styled(.dim).searched
 }

@@ -1,4 +1,4 @@
-/// Figures of an object of the broker that are compared, so that they share a chart.
+/// Related figures of one broker object, which share a chart.
 package struct TimeChart {
     package struct Series {
         fileprivate let name: String
@@ -22,11 +22,15 @@ package struct TimeChart {
         }
     }
 
-    /// The lowest box that shows a chart, the tallest that shows more than a lower one, and the narrowest.
-    package static let (minRows, maxRows) = (4, 14)
+    /// The height of the shortest box that shows a chart.
+    package static let minRows = 4
+    /// A taller box would not show more detail.
+    package static let maxRows = 14
+    /// The width of the narrowest box that shows a chart.
     private static let minColumns = 26
 
-    /// The object whose kept samples fill the charts when they open. The first chart of an object names it.
+    /// The object whose stored history fills the charts when they open. Only the first chart of an object needs to name
+    /// it.
     package let subject: ChartSubject?
     private let title: String
     private let series: [Series]
@@ -40,8 +44,9 @@ package struct TimeChart {
     /// Whether any series has a sample.
     package var hasValues: Bool { series.contains(where: \.hasValues) }
 
-    /// Draws as many charts as fit, side by side. A figure that has not changed gets no chart, only its number in a border.
-    /// Only a queue has more than the last minutes, so only there does the user choose the span.
+    /// Draws as many charts as fit, side by side. A figure that has not changed gets no chart, only its number in a
+    /// border. The user can choose the span only for a queue, because only queues have more than a few minutes of
+    /// history.
     ///
     /// - Parameter owner: The name of their object, unless the screen shows it elsewhere.
     package static func draw(

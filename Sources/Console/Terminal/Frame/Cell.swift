@@ -1,4 +1,4 @@
-/// One place of a frame.
+/// One character position of a frame.
 package struct Cell: Hashable, Sendable {
     package internal(set) var glyph: Glyph
     /// How many columns the letter takes: 1 or 2; 0 in the right half of a wide letter.

@@ -17,9 +17,8 @@ extension Frame {
 enum Degradation {
     static func block(_ scalar: Unicode.Scalar) -> Unicode.Scalar {
         switch scalar.value {
-        // The upper half of a braille pattern has the dots 1, 2, 4 and 5.
         case 0x2800: " "
-        case 0x2801...0x28FF: scalar.value & 0x1B == 0 ? "▄" : scalar.value & 0xE4 == 0 ? "▀" : "█"
+        case 0x2801...0x28FF: braille(scalar, lower: "▄", upper: "▀", both: "█")
         default: scalar
         }
     }
@@ -29,11 +28,24 @@ enum Degradation {
         if let known = signs[scalar] { return known }
         switch scalar.value {
         case 0x2800: return " "
-        case 0x2801...0x28FF: return scalar.value & 0x1B == 0 ? "_" : scalar.value & 0xE4 == 0 ? "-" : "|"
+        case 0x2801...0x28FF: return braille(scalar, lower: "_", upper: "-", both: "|")
         case 0x2500...0x257F: return "+"
         case 0x2580...0x259F: return "#"
         default: return "?"
         }
+    }
+
+    /// The bits of the dots 1, 2, 4 and 5, which form the upper half of a braille pattern.
+    private static let upperDots: UInt32 = 0x1B
+    /// The bits of the dots 3, 6, 7 and 8, which form the lower half.
+    private static let lowerDots: UInt32 = 0xE4
+
+    /// Chooses a replacement for a braille pattern by the halves in which it has dots.
+    private static func braille(
+        _ pattern: Unicode.Scalar, lower: Unicode.Scalar, upper: Unicode.Scalar, both: Unicode.Scalar
+    ) -> Unicode.Scalar {
+        if pattern.value & upperDots == 0 { return lower }
+        return pattern.value & lowerDots == 0 ? upper : both
     }
 
     private static let signs: [Unicode.Scalar: Unicode.Scalar] = [

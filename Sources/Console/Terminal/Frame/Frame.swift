@@ -1,8 +1,8 @@
 /// A picture of the screen: a grid of styled cells.
 ///
-/// Drawing is clipped at the edges and never fails, whatever the coordinates; all text is sanitised on its way in (see
-/// ``put(_:column:row:style:width:)``), so a frame holds nothing that a terminal would take for a command. A wide
-/// letter that does not fit, or half of which is overwritten, leaves blanks.
+/// Drawing is clipped at the edges and never fails, whatever the coordinates. All text is sanitised by
+/// ``put(_:column:row:style:width:)``, so a frame contains nothing that a terminal would interpret as a command. A wide
+/// character that does not fit, or is half overwritten, is replaced by blanks.
 package struct Frame: Hashable, Sendable {
     package let size: Size
     /// Where the terminal's cursor is shown; `nil` hides it.
@@ -75,7 +75,7 @@ package struct Frame: Hashable, Sendable {
         fill(area, with: " ", style: style)
     }
 
-    /// Fills an area with one character of a single column; a wider one fills nothing but blanks.
+    /// Fills an area with a character that is one column wide. A wider character is replaced by blanks.
     package mutating func fill(_ area: Rect, with character: Character, style: Style) {
         var glyphs = GlyphSequence(String(character))
         let first = glyphs.next()
@@ -104,7 +104,7 @@ package struct Frame: Hashable, Sendable {
             cursor = Cursor(column: left + Rect.near(place.column), row: top + Rect.near(place.row))
         }
         for sourceRow in 0..<other.size.rows {
-            // A row as wide as the frame cuts no wide letter, and is copied at once.
+            // A row as wide as the frame cannot split a wide character, so it is copied in one step.
             if left == 0, other.size.columns == size.columns, contains(0, top + sourceRow) {
                 let start = (top + sourceRow) * size.columns
                 cells.replaceSubrange(start..<start + size.columns, with: other.row(sourceRow))

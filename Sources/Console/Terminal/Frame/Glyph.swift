@@ -15,7 +15,7 @@ package struct Glyph: Hashable, Sendable {
     /// The place covered by the right half of a wide letter.
     static let continuation = Glyph("\0")
 
-    /// The letter.
+    /// The character without its marks.
     var base: Unicode.Scalar { Self.scalar(bits & Self.mask) ?? " " }
 
     /// The letter and its marks.

@@ -77,7 +77,8 @@ package enum TextWidth {
         return Array(lines.prefix(limit))
     }
 
-    /// The columns of a text that is shown as it is, one scalar in each; nil for any other text.
+    /// The fast path: the width of a text whose scalars are all shown unchanged, one per column; nil for any other
+    /// text.
     private static func ofPlain(_ text: String) -> Int? {
         var columns = 0
         for scalar in text.unicodeScalars {
@@ -96,7 +97,8 @@ package enum TextWidth {
     private static func prefix(_ glyphs: Glyphs, columns: Int) -> Glyphs {
         var room = columns
         return glyphs.prefix {
-            room -= $0.width; return room >= 0
+            room -= $0.width
+            return room >= 0
         }
     }
 

@@ -6,7 +6,7 @@ package enum InputEvent: Hashable, Sendable {
     case paste(String)
     /// The mouse was used.
     case mouse(MouseEvent)
-    /// The terminal has another size; the next frame should have it too.
+    /// The terminal was resized. The next frame should have the new size.
     case resize(Size)
     /// The process was asked from outside to stop for a while (SIGTSTP): call ``Screen/suspend()``.
     case suspend

@@ -12,13 +12,9 @@ package enum Key: Hashable, Sendable {
     /// Delete (to the right of the cursor).
     case delete
     case insert
-    /// Arrow up.
     case up
-    /// Arrow down.
     case down
-    /// Arrow left.
     case left
-    /// Arrow right.
     case right
     case home
     case end

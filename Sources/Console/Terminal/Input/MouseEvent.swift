@@ -8,9 +8,9 @@ package struct MouseEvent: Hashable, Sendable {
         case right
         /// A button was let go.
         case release
-        /// The wheel turned away from the person.
+        /// The wheel was turned away from the user.
         case wheelUp
-        /// The wheel turned towards the person.
+        /// The wheel was turned towards the user.
         case wheelDown
     }
 

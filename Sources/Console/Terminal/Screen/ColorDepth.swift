@@ -13,7 +13,8 @@ package enum ColorDepth: Int, Comparable, Sendable, CaseIterable {
 
     package static func < (left: ColorDepth, right: ColorDepth) -> Bool { left.rawValue < right.rawValue }
 
-    /// The depth of a terminal: `colors` as its description has it, `isDirect` where colour numbers are RGB values.
+    /// The depth of a terminal. `colors` is the number in its terminfo description, and `isDirect` is whether its
+    /// colour numbers are RGB values.
     package static func of(colors: Int, isDirect: Bool, noColor: String?) -> ColorDepth {
         if let noColor, !noColor.isEmpty { return .mono }
         switch colors {

@@ -3,12 +3,12 @@
 ///
 /// The grammar is that of ECMA-48 §5.4 (control sequences) and §5.6 (control strings).
 struct EscapeSequence {
-    /// What a further character has done to the sequence.
+    /// The effect of the next character on the sequence.
     enum Step: Equatable {
         case continues
         /// The sequence is whole. Most sequences mean nothing to the console.
         case ended(InputEvent?)
-        /// The character cannot be a part of the sequence, and counts by itself.
+        /// The character cannot be part of the sequence, and is handled on its own.
         case broken
     }
 
@@ -28,7 +28,8 @@ struct EscapeSequence {
 
     private var state = State.escapes(1)
 
-    /// How often the key Escape was pressed, if no more input follows at once; nil if the sequence must go on.
+    /// The number of Escape key presses that this input means if nothing follows immediately; nil if the sequence is
+    /// incomplete.
     var escapesAtPause: Int? {
         switch state {
         case .escapes(let count): count
@@ -53,7 +54,7 @@ struct EscapeSequence {
         case (.parameters(""), "M"): state = .payload(3)
         // A function key of the Linux console.
         case (.parameters(""), "["): state = .payload(1)
-        // rxvt ends its keys with Shift so.
+        // rxvt ends the sequences of shifted keys with `$`.
         case (.parameters(let text), "$") where Int(text) != nil: return .ended(nil)
         case (.parameters(let text), " "..."?"):
             state = .parameters(String((text + String(scalar)).prefix(Self.maxParameterLength)))

@@ -12,7 +12,7 @@ struct KeyDecoder {
     /// The sequence that has begun and is not whole yet.
     private var sequence: EscapeSequence?
 
-    /// A character was read.
+    /// Handles a character, and returns the event that it completes, if any.
     mutating func character(_ value: UInt32) -> InputEvent? {
         guard let scalar = Unicode.Scalar(value) else { return nil }
         if pasted != nil {
@@ -32,7 +32,7 @@ struct KeyDecoder {
         }
     }
 
-    /// All waiting input was read. An Escape that nothing has followed is the key Escape.
+    /// Call it when all waiting input was read. An Escape that is followed by nothing is the Escape key.
     mutating func pause() -> [InputEvent] {
         guard let count = sequence?.escapesAtPause else { return [] }
         sequence = nil
@@ -42,7 +42,7 @@ struct KeyDecoder {
     /// Forgets a sequence whose end has not come, so that it swallows no later key.
     mutating func dropSequence() { sequence = nil }
 
-    /// A key code was read. Inside a paste it is no key press: only the end of the paste counts.
+    /// Handles a key code. Inside a paste, every code except the end of the paste is ignored.
     mutating func code(_ code: Int32) -> InputEvent? {
         // Some terminals send Alt and an arrow as Escape and that arrow.
         let hasAlt = sequence.take()?.escapesAtPause == 1

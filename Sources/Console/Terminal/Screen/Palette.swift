@@ -39,6 +39,8 @@ enum Palette {
 
     /// A colour looks grey if its channels differ by less than this.
     private static let leastChroma: UInt8 = 40
+    /// Text with a lower contrast ratio than this is hard to read.
+    private static let minContrast = 3.0
 
     /// An ANSI colour for letters; black or white if it would be hard to read on the background.
     static func legible(_ index: UInt8, on background: UInt8) -> UInt8 {
@@ -47,7 +49,7 @@ enum Palette {
             let front = luminance(index)
             return (max(front, back) + 0.05) / (min(front, back) + 0.05)
         }
-        if contrast(index) >= 3 { return index }
+        if contrast(index) >= minContrast { return index }
         return contrast(0) > contrast(7) ? 0 : 7
     }
 

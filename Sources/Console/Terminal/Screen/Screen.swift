@@ -81,6 +81,8 @@ package final class Screen {
     package static var isAvailable: Bool { isatty(STDIN_FILENO) == 1 && isatty(STDOUT_FILENO) == 1 }
 
     /// Opens the screen on standard input and output. ``blockSignals()`` must have been called.
+    ///
+    /// - Throws: ``ScreenError`` if they are not a usable terminal, or if a system call fails.
     package init(options: Options = Options(), waker: Waker) throws(ScreenError) {
         precondition(Signals.areBlocked, "Screen.blockSignals() comes first")
         let term = try Self.checkTerminal()
@@ -164,11 +166,11 @@ package final class Screen {
         return work()
     }
 
-    /// What became of a text for the clipboard. Terminals do not report whether they took it.
+    /// The result of copying a text. Terminals do not report whether they accepted it.
     package enum CopyResult: Hashable, Sendable {
-        /// The terminal has got the text.
+        /// The text was sent to the terminal.
         case sent
-        /// A multiplexer on another machine has got the text, and passes it on only if it is set up to.
+        /// The text was sent to a multiplexer on another machine, which forwards it only if it is configured to.
         case sentToMultiplexer
         /// This kind of terminal has no clipboard, or the text is too long.
         case impossible

@@ -3,8 +3,8 @@ import WarrenPOSIX
 
 /// The signals a screen takes as events.
 ///
-/// All threads block them. Only the screen's thread lets them in, and only while it waits; the handler then writes the
-/// signal's number to a pipe. So a signal interrupts no other system call.
+/// All threads block them. Only the screen's thread unblocks them, and only while it waits. The handler then writes the
+/// signal's number to a pipe. This way a signal never interrupts any other system call.
 final class Signals {
     static let handled = [SIGWINCH, SIGTSTP, SIGCONT, SIGTERM, SIGHUP, SIGINT, SIGQUIT]
 
@@ -57,7 +57,7 @@ final class Signals {
     ///
     /// Blocking them is not enough: the thread on which swift-subprocess 1.0 waits for programs lets all signals in.
     static func droppingTyped<Value>(during work: () -> Value) -> Value {
-        // The other program would inherit SIG_IGN, but no handler.
+        // Install an empty handler, because the other program would inherit SIG_IGN but does not inherit a handler.
         let formers = [SIGINT, SIGQUIT, SIGTSTP].map { number in
             var former = sigaction()
             warren_handle_signal(number, { _ in }, &former)

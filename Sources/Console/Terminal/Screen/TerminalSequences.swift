@@ -29,10 +29,14 @@ enum TerminalSequences {
         return bytes + Array("\r\n".utf8)
     }
 
+    /// The longest Base64 text that is sent to the clipboard, directly and through GNU screen.
+    private static let maxCopyBytes = 74_994
+    private static let maxCopyBytesThroughScreen = 740
+
     /// Copies a text to the terminal's clipboard (xterm control sequences, OSC 52); nil if it is longer than terminals
     /// accept. GNU screen passes the request on only inside a short control string.
     static func copy(_ text: String, throughScreen: Bool = false) -> [UInt8]? {
-        let limit = throughScreen ? 740 : 74_994
+        let limit = throughScreen ? maxCopyBytesThroughScreen : maxCopyBytes
         let encoded = Data(text.utf8).base64EncodedData()
         guard encoded.count <= limit else { return nil }
         let request = Array("\u{1B}]52;c;".utf8) + Array(encoded) + [0x07]

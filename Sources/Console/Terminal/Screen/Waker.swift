@@ -1,4 +1,4 @@
-/// Ends a screen's wait from any thread: a job has finished, a new sample is there.
+/// Ends a screen's wait from any thread, for example when a job has finished or a new sample has arrived.
 ///
 /// Any number of calls between two waits count as one.
 package final class Waker: Sendable {

@@ -5,7 +5,7 @@ import WarrenManagementModel
 /// another version of Warren skips what it does not know.
 package struct Preferences: Hashable, Sendable, Codable {
     package struct Order: Hashable, Sendable, Codable {
-        /// The title in the sort menu.
+        /// The identifier of the sort key. Files from before version 0.4 have its title instead.
         package var by: String
         package var descending: Bool
 
@@ -16,7 +16,8 @@ package struct Preferences: Hashable, Sendable, Codable {
     }
 
     package var theme: String?
-    /// The titles of the chosen columns from the left, by the name of the panel.
+    /// The identifiers of the chosen columns from the left, by the name of the panel. Files from before version 0.4
+    /// have their titles instead.
     package var columns: [String: [String]]
     /// The sort order, by the name of the panel.
     package var orders: [String: Order]

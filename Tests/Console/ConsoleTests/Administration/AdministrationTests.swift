@@ -1,8 +1,8 @@
+import Foundation
+import Testing
 import WarrenManagementModel
 import WarrenPanelKit
 import WarrenTerminal
-import Foundation
-import Testing
 
 @testable import WarrenAdminPanels
 @testable import WarrenChanges
@@ -18,7 +18,15 @@ private func console(_ panel: PanelID, product: EndpointCapabilities.Product = .
     return try Fixture.console(monitor: monitor, panel: panel)
 }
 
-private func keys(_ text: String) -> [Key] { text.map { $0 == "\t" ? .tab : $0 == "\n" ? .enter : .character($0) } }
+private func keys(_ text: String) -> [Key] {
+    text.map { character in
+        switch character {
+        case "\t": .tab
+        case "\n": .enter
+        default: .character(character)
+        }
+    }
+}
 
 extension [Effect] {
     var sent: Mutation? { lazy.compactMap { if case .perform(let sent) = $0 { sent } else { nil } }.first }

@@ -1,6 +1,6 @@
+import Testing
 import WarrenManagementModel
 import WarrenPanelKit
-import Testing
 
 @testable import WarrenAdminPanels
 @testable import WarrenChanges
@@ -121,7 +121,10 @@ struct SideEffectTests {
     func exclusiveQueues() async throws {
         let broker = Broker(
             queueList: [("own", "client"), ("foreign", "other"), ("new", nil)].map { (name, owner: String?) in
-                queue(name) { ($0.exclusive, $0.owner) = (true, owner.map(QueueFields.Owner.init(name:))) }
+                queue(name) {
+                    $0.exclusive = true
+                    $0.owner = owner.map(QueueFields.Owner.init(name:))
+                }
             } + [queue("temporary") { $0.autoDelete = true }], consumerList: nil)
         #expect(
             try await broker.says(.closeConnection("client", reason: "")) == [
@@ -186,13 +189,11 @@ struct SideEffectTests {
 
     @Test("a publish follows the policy that holds now, while the statistics still name the former one")
     func lateStatistics() async throws {
-        let (free, full) = (
-            queue("jobs") { $0.effectivePolicyDefinition = [:] },
-            queue("jobs") {
-                $0.policy = "cap"
-                $0.effectivePolicyDefinition = ["max-length": 20]
-            }
-        )
+        let free = queue("jobs") { $0.effectivePolicyDefinition = [:] }
+        let full = queue("jobs") {
+            $0.policy = "cap"
+            $0.effectivePolicyDefinition = ["max-length": 20]
+        }
         let publish = Mutation.publish(id(""), OutgoingMessage(routingKey: "jobs", payload: []))
         let drop = ["A length limit drops 1 message from the head of jobs."]
         #expect(try await Broker(queueList: [free], lateStatistics: [full]).says(publish) == [])

@@ -1,7 +1,7 @@
+import Testing
+import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenPanelKit
-import WarrenDiagnosis
-import Testing
 
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
@@ -37,7 +37,8 @@ private struct PolledCluster {
         let replicas = members.map { node in
             var replica = ReplicaStatus(node: node.name)
             let role = node.name == "mq-1" ? "leader" : "follower"
-            replica.state = node.running == false ? "noconnection" : node.beingDrained == true ? "noproc" : role
+            let stateIfRunning = node.beingDrained == true ? "noproc" : role
+            replica.state = node.running == false ? "noconnection" : stateIfRunning
             return replica
         }
         observer.advance(to: time, wallClock: 0)
@@ -47,7 +48,9 @@ private struct PolledCluster {
         }
         observer.record(NodeSignal(node: "mq-1", from: time - 100, to: time, answer: .init(nodes)))
         if leaders { observer.record([QueueLeadership(queue, replicas: replicas)], from: time - 100) }
-        (monitor.nodes.value, monitor.watched, monitor.clusterLog) = (nodes, [queue.id], observer.log)
+        monitor.nodes.value = nodes
+        monitor.watched = [queue.id]
+        monitor.clusterLog = observer.log
     }
 
     func console(_ panel: PanelID = .failover) throws -> ConsoleState {

@@ -1,8 +1,8 @@
+import Testing
 import WarrenConsoleKit
 import WarrenManagementModel
 import WarrenMonitor
 import WarrenTerminal
-import Testing
 
 @testable import WarrenConsoleApp
 @testable import WarrenPanelKit
@@ -131,7 +131,8 @@ func fields(panel: PanelID) throws {
     if [.queues, .exchanges, .connections, .channels, .nodes].contains(panel) { #expect(fields.first?.form == "name") }
     let state = try Fixture.console(monitor: MonitorState(endpoints: []))
     for (name, meaning) in fields {
-        #expect(!name.contains { "<>=!~\" ".contains($0) || $0.isUppercase } && !meaning.isEmpty)
+        #expect(!name.contains { "<>=!~\" ".contains($0) || $0.isUppercase })
+        #expect(!meaning.isEmpty)
         #expect(["1", "yes"].contains { listing.passing(listing.rows(state), "\(name)=\($0)").error == nil })
     }
 }

@@ -1,9 +1,9 @@
+import Testing
 import WarrenConsoleKit
 import WarrenManagementModel
+import WarrenMessagesModel
 import WarrenPanelKit
 import WarrenTerminal
-import Testing
-import WarrenMessagesModel
 
 @testable import WarrenClusterPanels
 @testable import WarrenConsoleApp
@@ -225,11 +225,15 @@ struct ActionCheck {
 
     private mutating func checkConfirmation() {
         var mutation: Mutation?
-        // The first exchange is the default exchange, which cannot be deleted.
-        for case .reread(_, let read) in press(
-            after: action == .deleteExchange
-                ? ["j", "j"] : action == .closeConnection ? ["j"] : action == .convert ? ["g", "j", "j", "j"] : [])
-        { mutation = read }
+        let selecting: [Key] =
+            switch action {
+            // The first exchange is the default exchange, which cannot be deleted.
+            case .deleteExchange: ["j", "j"]
+            case .closeConnection: ["j"]
+            case .convert: ["g", "j", "j", "j"]
+            default: []
+            }
+        for case .reread(_, let read) in press(after: selecting) { mutation = read }
         let queue = QueueID(vhost: "/", name: "invoices")
         switch action {
         case .convert:

@@ -1,10 +1,10 @@
-import WarrenManagementModel
-import WarrenPanelKit
-import WarrenTerminal
 import Foundation
 import Testing
 import WarrenAMQP
+import WarrenManagementModel
 import WarrenMessagesModel
+import WarrenPanelKit
+import WarrenTerminal
 
 @testable import WarrenChanges
 @testable import WarrenConsoleApp
@@ -285,7 +285,8 @@ struct BrowserTests {
             exchange: "", key: [], body: Array(try #require(Data(base64Encoded: base64))), receivedAt: 0)
         message.properties.contentEncoding = named
         let body = ShownBody(message)
-        #expect(body.encoding == encoding && (encoding == nil || body.text == #"{"a":1}"#))
+        #expect(body.encoding == encoding)
+        if encoding != nil { #expect(body.text == #"{"a":1}"#) }
         // 100,000 zeros.
         let zeros = "H4sIAAAAAAACA+3BMQEAAADCoPVPbQ0Po" + String(repeating: "A", count: 128) + "IBXA32VEdSghgEA"
         message.body = Array(try #require(Data(base64Encoded: zeros)))

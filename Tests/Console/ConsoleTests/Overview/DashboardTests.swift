@@ -1,8 +1,8 @@
+import Testing
 import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenPanelKit
 import WarrenTerminal
-import Testing
 
 @testable import WarrenChanges
 @testable import WarrenConsoleApp
@@ -39,8 +39,10 @@ extension ConsoleState {
     fileprivate mutating func receive(at seconds: Int, _ change: (inout MonitorState) -> Void) {
         var next = monitor
         next.time = .seconds(seconds)
-        (next.overview.sampledAt, next.queues.sampledAt) = (next.time, next.time)
-        (next.exchanges.sampledAt, next.channels.sampledAt) = (next.time, next.time)
+        next.overview.sampledAt = next.time
+        next.queues.sampledAt = next.time
+        next.exchanges.sampledAt = next.time
+        next.channels.sampledAt = next.time
         change(&next)
         _ = update(.monitor(next.examined), at: next.time)
     }

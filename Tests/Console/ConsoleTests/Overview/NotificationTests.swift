@@ -1,6 +1,6 @@
-import WarrenManagementModel
 import Foundation
 import Testing
+import WarrenManagementModel
 
 @testable import WarrenConfig
 @testable import WarrenConsoleApp
@@ -30,7 +30,8 @@ import Testing
                 var monitor = state.past.present ?? state.monitor
                 let time = state.now + .seconds(5)
                 monitor.queues.value = Page(whole: monitor.history.record(queues, at: time))
-                (monitor.nodes.value, monitor.status) = (nodes, status)
+                monitor.nodes.value = nodes
+                monitor.status = status
                 monitor.time = time
                 monitor.nodes.sampledAt = time
                 monitor.queues.sampledAt = time
@@ -144,7 +145,8 @@ import Testing
         command.isOutputKept = true
         let output = String(decoding: try await command.run(), as: UTF8.self)
         #expect(output == "production|1|\(notice.summary)|$HOME|\(notice.summary)\n")
-        #expect(notice.summary.contains("$(id)") && !notice.summary.contains { $0 == "\u{1B}" || $0 == "\n" })
+        #expect(notice.summary.contains("$(id)"))
+        #expect(!notice.summary.contains { $0 == "\u{1B}" || $0 == "\n" })
         notify.command = ["printenv", "PATH"]
         let showing = try patientCommand()
         _ = try await showing.run()

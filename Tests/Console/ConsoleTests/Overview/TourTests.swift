@@ -1,8 +1,8 @@
+import Testing
 import WarrenManagementModel
+import WarrenMessagesModel
 import WarrenPanelKit
 import WarrenTerminal
-import Testing
-import WarrenMessagesModel
 
 @testable import WarrenChanges
 @testable import WarrenClientPanels
@@ -38,7 +38,8 @@ private struct Tourist {
     }
 
     mutating func poll(deadLetters count: Int? = nil, isCrashed crash: Bool? = nil) {
-        (deadLetters, isCrashed) = (count ?? deadLetters, crash ?? isCrashed)
+        deadLetters = count ?? deadLetters
+        isCrashed = crash ?? isCrashed
         var monitor = Self.cluster
         var payments = Fixture.stalled(ready: 5_000)
         payments.messageStats?.ack = Measured(isFreed ? 10 : 0)
@@ -51,7 +52,8 @@ private struct Tourist {
             sampledAt: monitor.time)
         monitor.faults.value = FailoverFixture.faults(isCrashed: isCrashed)
         monitor.takeNodeStates()
-        (monitor.time, monitor.faults.sampledAt) = (max(state.now, monitor.time), max(state.now, monitor.time))
+        monitor.time = max(state.now, monitor.time)
+        monitor.faults.sampledAt = monitor.time
         _ = state.update(.monitor(monitor), at: monitor.time)
     }
 

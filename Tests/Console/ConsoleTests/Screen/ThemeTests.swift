@@ -1,8 +1,8 @@
-import WarrenConsoleKit
-import WarrenTerminal
 import Foundation
 import Testing
 import WarrenConfig
+import WarrenConsoleKit
+import WarrenTerminal
 import WarrenTestSupport
 
 @testable import WarrenConsoleApp
@@ -71,7 +71,8 @@ func badFiles(text: String, line: Int?, field: String?) {
         try ThemeFile.parse(text, name: "mine", file: "mine.yaml")
     } throws: { error in
         guard let error = error as? FileError else { return false }
-        return error.file == "mine.yaml" && (line == nil || error.line == line) && error.field == field
+        let isOnLine = line == nil || error.line == line
+        return error.file == "mine.yaml" && isOnLine && error.field == field
     }
 }
 
@@ -135,7 +136,9 @@ func mono() throws {
     #expect(Set([theme[.text], theme[.warning], theme[.critical]]).count == 3)
 }
 
-@Test("the colour-blind-safe theme keeps its signals apart for each kind of colour blindness", arguments: ColourVision.all)
+@Test(
+    "the colour-blind-safe theme keeps its signals apart for each kind of colour blindness", arguments: ColourVision.all
+)
 func colourBlindSafe(sight: ColourVision) throws {
     let theme = try #require(try ThemeLibrary.builtIn().first { $0.name == "colour-blind-safe" })
     for roles in [[ThemeRole.good, .warning, .critical], [.publish, .deliver, .ack]] {

@@ -1,7 +1,7 @@
-import WarrenPanelKit
-import WarrenTerminal
 import Foundation
 import Testing
+import WarrenPanelKit
+import WarrenTerminal
 import WarrenTestSupport
 
 @testable import WarrenChanges
@@ -62,6 +62,48 @@ import WarrenTestSupport
         var asked = ConsoleState(settings: settings, monitor: first.monitor, size: first.size)
         _ = asked.restore(saved)
         #expect(asked.theme.name == "dark")
+    }
+
+    @Test("the file names columns and sort orders by their identifiers, not by their titles")
+    func savingIdentifiers() throws {
+        _ = try console(["C", "j", " ", .enter, "I"])
+        _ = try console(["I"], panel: .exchanges)
+        let saved = try file.load()
+        #expect(saved.columns["queues"]?.prefix(3) == ["name", "state", "ready"])
+        #expect(saved.orders["queues"]?.by == "messages_ready")
+        #expect(saved.orders["exchanges"]?.by == "name")
+    }
+
+    @Test(
+        "a file with identifiers and an older one with titles restore the same columns and sort orders",
+        arguments: [
+            (["name", "unacked", "ready"], "messages_unacknowledged", "type"),
+            (["NAME", "UNACK", "READY"], "messages unacknowledged", "TYPE"),
+        ])
+    func loadingBothFormats(columns: [String], queueOrder: String, exchangeOrder: String) throws {
+        let orders = [
+            "queues": Preferences.Order(by: queueOrder, descending: true),
+            "exchanges": Preferences.Order(by: exchangeOrder, descending: true),
+        ]
+        try file.save(changesFrom: Preferences(), to: Preferences(columns: ["queues": columns], orders: orders))
+        let state = try console()
+        let queues = try #require(PanelID.queues.listing)
+        let exchanges = try #require(PanelID.exchanges.listing)
+        let chosen = try #require(state.chosenColumns(of: .queues))
+        #expect(chosen.map { queues.columns[$0].id } == ["name", "unacked", "ready"])
+        #expect(state.pageRequest.sort == .messagesUnacknowledged)
+        let order = try #require(state[.exchanges].order)
+        #expect(exchanges.sortKeys[order.key].id == "type" && order.isDescending)
+    }
+
+    @Test("every column and sort key of a list has an identifier of its own", arguments: PanelID.allCases)
+    func distinctIdentifiers(panel: PanelID) {
+        guard let listing = panel.listing else { return }
+        for ids in [listing.columns.map(\.id), listing.sortKeys.map(\.id)] {
+            #expect(Set(ids).count == ids.count, "\(ids)")
+            // A column without an identifier falls back on its title, which is in capitals.
+            for id in ids { #expect(id.allSatisfy { $0.isLowercase || "-_.".contains($0) }, "\(id) needs .id(_:)") }
+        }
     }
 
     @Test("unknown and repeated names are skipped")

@@ -1,9 +1,9 @@
-import WarrenManagementModel
-import WarrenPanelKit
-import WarrenDiagnosis
-import WarrenTerminal
 import Foundation
 import Testing
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenPanelKit
+import WarrenTerminal
 
 @testable import WarrenChanges
 @testable import WarrenConsoleApp
@@ -17,7 +17,8 @@ private func watched() throws -> ConsoleState {
     for step in 1...4 {
         var monitor = Fixture.monitor { monitor in
             monitor.time = .seconds(60 + 5 * step)
-            (monitor.overview.sampledAt, monitor.queues.sampledAt) = (monitor.time, monitor.time)
+            monitor.overview.sampledAt = monitor.time
+            monitor.queues.sampledAt = monitor.time
             monitor.queues.value?.items[0].messagesReady = 1_000 * step
             monitor.nodes.value?[0].memAlarm = step == 3
             var connection = ConnectionInfo(name: "client")

@@ -1,6 +1,7 @@
 import WarrenManagementModel
 import WarrenPanelKit
 import WarrenTerminal
+
 @testable import WarrenConfig
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
@@ -18,7 +19,8 @@ enum ContextFixture {
         lock: Lock = .open, notify: Notify? = nil
     ) throws -> ConsoleState {
         var settings = ConsoleSettings(themes: try ThemeLibrary(wanted: nil, environment: [:]))
-        (settings.contexts, settings.context) = (labels, labels.first { $0.name == name })
+        settings.contexts = labels
+        settings.context = labels.first { $0.name == name }
         settings.lock = lock
         settings.notify = notify
         var state = ConsoleState(settings: settings, monitor: Fixture.monitor().examined, size: size, panel: panel)

@@ -1,5 +1,6 @@
-import WarrenManagementModel
 import WarrenDiagnosis
+import WarrenManagementModel
+
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
 
@@ -63,7 +64,8 @@ struct Examiner {
         }
         let exchanges = (monitor.exchanges.value?.items ?? [ExchangeInfo(vhost: "/", name: "")]).map { listed in
             var exchange = listed
-            (exchange.publishIn, exchange.publishOut) = (count(listed.publishIn), count(listed.publishOut))
+            exchange.publishIn = count(listed.publishIn)
+            exchange.publishOut = count(listed.publishOut)
             return exchange
         }
         var vhost = VhostInfo(name: "/")
@@ -94,7 +96,10 @@ extension MonitorState {
         if let faults = faults.value { return clusterLog.merge(faults) }
         guard let listed = nodes.value else { return }
         clusterLog.setStates(
-            listed.map { ($0.name, $0.running == false ? .down : $0.beingDrained == true ? .draining : .running) })
+            listed.map { node in
+                if node.running == false { return (node.name, .down) }
+                return (node.name, node.beingDrained == true ? .draining : .running)
+            })
         clusterLog.cluster.isSplit = listed.contains { !$0.partitions.isEmpty }
     }
 

@@ -2,6 +2,7 @@ import WarrenConsoleKit
 import WarrenManagementModel
 import WarrenPanelKit
 import WarrenTerminal
+
 @testable import WarrenClusterPanels
 @testable import WarrenConsoleApp
 @testable import WarrenDiagnosis
@@ -69,10 +70,11 @@ enum FailoverFixture {
         var answer = ClusterTimeline(now: now, wallClock: 1_764_241_334 + (now - incident) / 1_000)
         answer.nodes = nodes.map { .init(name: $0, state: $0 == "warren2" && !isBefore ? .crashed : .running) }
         let online = isBefore ? nodes : ["warren1", "warren3"]
+        let leaderAfterCrash = now < incident + 61 ? nil : "warren1"
         answer.queues = [
             queue(
                 "orders.eu", "quorum", [8, 9, 8, 10, 8], silent: 10_000..<10_080,
-                leader: isBefore || now < incident + 61 ? (isBefore ? "warren2" : nil) : "warren1", members: nodes,
+                leader: isBefore ? "warren2" : leaderAfterCrash, members: nodes,
                 online: online, now: now),
             queue(
                 "payments", "mirrored", [3, 3, 4], silent: 10_000..<10_140, leader: isBefore ? "warren2" : "warren3",

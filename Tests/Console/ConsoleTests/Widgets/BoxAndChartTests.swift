@@ -1,9 +1,9 @@
+import Foundation
+import Testing
 import WarrenConsoleKit
 import WarrenManagementModel
 import WarrenPanelKit
 import WarrenTerminal
-import Foundation
-import Testing
 
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor
@@ -70,8 +70,8 @@ import Testing
             let frame = try Fixture.console(columns: 200, rows: 55, monitor: Screens.monitor(), panel: panel).render()
             let text = frame.text
             let rows = (2..<53).map(frame.line)
-            #expect(
-                words.allSatisfy(text.contains) && rows.allSatisfy { $0.count == 200 || !$0.contains("│") }, "\(text)")
+            #expect(words.allSatisfy(text.contains), "\(text)")
+            #expect(rows.allSatisfy { $0.count == 200 || !$0.contains("│") }, "\(text)")
         }
     }
 

@@ -1,8 +1,8 @@
-import WarrenPanelKit
-import WarrenConsoleKit
-import WarrenTerminal
 import Synchronization
 import Testing
+import WarrenConsoleKit
+import WarrenPanelKit
+import WarrenTerminal
 
 @testable import WarrenConsoleApp
 
@@ -29,6 +29,16 @@ func oneColumn() throws {
     }
     #expect(Filter.help(columns: [column], searchesColumns: true).contains { $0 == ("tens", "ten times") })
     #expect(TableExport(name: "", columns: [column], items: [2_845, 0]).text == "ten/s\r\n28450\r\n\r\n")
+}
+
+@Test("a column keeps its identifier when its title is reworded")
+func columnIdentifiers() {
+    let count = Column<Int>.count("TEN/s", 6, 0, "ten times") { $0 * 10 }
+    let name = Column<Int>.name("QUEUE", 6, "its name") { "q\($0)" }
+    #expect(count.field("tens").titled("TENFOLD").id == "tens")
+    #expect(name.titled("TITLE").id == "name")
+    let wrapped: Column<String> = count.id("rate").field("tens").titled("TENFOLD").reading { $0.count }
+    #expect(wrapped.id == "rate")
 }
 
 @Test("a table stays inside a small box, and makes only the cells that it shows")

@@ -105,7 +105,8 @@ struct RandomTopology: Sendable {
         var channels = [String: ClientChannel]()
         for client in clients {
             var uri = broker
-            (uri.user, uri.virtualHost) = (client, vhost)
+            uri.user = client
+            uri.virtualHost = vhost
             let connection = try await ClientConnection.open(uri, heartbeatSeconds: 0)
             connections.append(connection)
             channels[client] = try await connection.openChannel()

@@ -1,14 +1,14 @@
-import WarrenManagementModel
-import WarrenPanelKit
-import WarrenBasics
-import WarrenMonitor
 import Foundation
 import Testing
 import WarrenAMQP
 import WarrenAMQPClient
+import WarrenBasics
 import WarrenManagementClient
+import WarrenManagementModel
 import WarrenMessages
 import WarrenMessagesModel
+import WarrenMonitor
+import WarrenPanelKit
 import WarrenTestSupport
 
 @testable import WarrenAdminPanels
@@ -240,8 +240,8 @@ private struct TopologyRun {
         var exchanges = [exchange]
         for place in 0...expected.exchanges.count where place < exchanges.count {
             let isDirect = topology.exchanges.contains { $0.exchange == exchanges[place] && $0.type == "direct" }
-            for binding in expected.bindings
-            where binding.source == exchanges[place] && (!isDirect || binding.routingKey == key) {
+            for binding in expected.bindings where binding.source == exchanges[place] {
+                if isDirect, binding.routingKey != key { continue }
                 if binding.destinationType == .queue { reached.insert(binding.destination) }
                 if binding.destinationType == .exchange, !exchanges.contains(binding.destination) {
                     exchanges.append(binding.destination)
@@ -389,7 +389,8 @@ private struct TopologyRun {
             deletesUser ? .deleteUser(client, isLogin: false) : .closeConnection(connection.name, reason: "test"))
         for queue in topology.queues where expected.clients[client]?.contains(queue.name) == true {
             guard var counts = expected.queues[queue.name], let held = queue.consumers[client] else { continue }
-            (counts.unacked, counts.consumers) = (counts.unacked.map { $0 - held }, counts.consumers.map { $0 - 1 })
+            counts.unacked = counts.unacked.map { $0 - held }
+            counts.consumers = counts.consumers.map { $0 - 1 }
             expected.queues[queue.name] = counts
             expected.add(held, to: queue.name)
         }

@@ -71,7 +71,7 @@ extension Form {
     }
 }
 
-private struct SaveContext: Request {
+private struct SaveContext: PanelRequest {
     let context: NewContext
     let label: ContextLabel
     /// For the form, which comes back if the file cannot be written.

@@ -12,7 +12,7 @@ extension PanelEffect {
 }
 
 /// Polls these contexts, and no others.
-struct PollContexts: Request {
+struct PollContexts: PanelRequest {
     let names: [String]
 
     func send(_ context: BrokerServices) { context.worker(ContextPoller.self).poll(names) }

@@ -35,25 +35,25 @@ enum ContextRows {
         .text("VERSION", 7, 6, "the product's version", \.line.glance?.capabilities.version).field("version"),
         .count("NODES", 5, 1, "running nodes / all nodes", \.nodesUp)
             .written { both($0.nodesUp, $0.line.glance?.nodes).map { "\($0)/\($1.count)" } }
-            .styled(.critical) { $0.nodesUp != $0.line.glance?.nodes?.count },
+            .styled(.critical) { $0.nodesUp != $0.line.glance?.nodes?.count }.id("nodes"),
         .count("QUEUES", 6, 8, "queues of all vhosts", \.overview?.objectTotals.queues).field("queues", "queues"),
-        .count("CONN", 5, 9, "connections", \.overview?.objectTotals.connections),
-        .count("CONS", 5, 10, "consumers", \.overview?.objectTotals.consumers),
+        .count("CONN", 5, 9, "connections", \.overview?.objectTotals.connections).id("connections"),
+        .count("CONS", 5, 10, "consumers", \.overview?.objectTotals.consumers).id("consumers"),
         .count("READY", 5, 2, "messages that wait for a consumer", \.overview?.queueTotals.messagesReady?.value)
             .field("ready", "messages ready"),
         .count(
             "UNACK", 5, 5, "messages that consumers have not acknowledged yet",
             \.overview?.queueTotals.messagesUnacknowledged?.value
         ).field("unacked", "messages unacknowledged"),
-        .number("IN/s", 5, 3, "messages published each second", \.overview?.messageStats.publish?.rate),
-        .number("OUT/s", 5, 4, "messages delivered each second", \.overview?.messageStats.deliverGet?.rate),
+        .number("IN/s", 5, 3, "messages published each second", \.overview?.messageStats.publish?.rate).id("in"),
+        .number("OUT/s", 5, 4, "messages delivered each second", \.overview?.messageStats.deliverGet?.rate).id("out"),
         .text("ALARM", 8, 1, "memory, disk, partition; - for none") { $0.line.alarms.map(alarmText) }
-            .styled(.critical) { $0.line.alarms?.isEmpty == false },
+            .styled(.critical) { $0.line.alarms?.isEmpty == false }.id("alarm"),
     ]
 
     private static let trailing: [Column<ContextRow>] = [
         .picture("AGE", 4, 0, "time since its figures arrived").aligned(right: true).written { Figures.age($0.age) }
-            .styled(.warning) { $0.age != nil && $0.isOld },
+            .styled(.warning) { $0.age != nil && $0.isOld }.id("age"),
         .text("ADDRESS", 30, 11, "the endpoint that answered, or else the first one", \.line.address)
             .field("address", "the endpoint that answered").styled(.dim),
     ]

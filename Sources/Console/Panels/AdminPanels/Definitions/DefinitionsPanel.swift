@@ -131,5 +131,5 @@ private let differenceColumns: [Column<Difference>] = [
     .field("kind", "queue, exchange, binding, user, policy …", text: \.item.id.kind.noun),
     .text("VHOST", 8, 1, "the vhost it is in", \.item.id.vhost).field("vhost"),
     .text("HERE → SOURCE", 28, 3, "the fields that differ, or all fields of a new item", \.details)
-        .wider((120, 48), (160, 80)).styled(.dim),
+        .wider((120, 48), (160, 80)).styled(.dim).id("difference"),
 ]

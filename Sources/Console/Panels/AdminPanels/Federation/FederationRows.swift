@@ -13,10 +13,11 @@ enum FederationRows {
         .text("STATE", 9, 0, "running, starting, error, shutdown …", \.status)
             .field("state", "running, starting, error …").styled(\.role),
         .number("IN/s", 6, 1, "messages that arrive per second", \.published?.rate).field("in"),
-        .count("MOVED", 6, 3, "messages that arrived since the link connected", \.published?.value),
-        .count("UNCONF", 6, 6, "messages that arrived and are not yet confirmed here", \.channel?.messagesUnconfirmed),
-        .text("FROM", 24, 4, "the upstream's broker") { $0.uri.map(brokerTitle) }.styled(.dim),
-        .text("SOURCE", 16, 5, "the exchange or queue at the upstream", \.upstreamResource).styled(.dim),
+        .count("MOVED", 6, 3, "messages that arrived since the link connected", \.published?.value).id("moved"),
+        .count("UNCONF", 6, 6, "messages that arrived and are not yet confirmed here", \.channel?.messagesUnconfirmed)
+            .id("unconfirmed"),
+        .text("FROM", 24, 4, "the upstream's broker") { $0.uri.map(brokerTitle) }.styled(.dim).id("from"),
+        .text("SOURCE", 16, 5, "the exchange or queue at the upstream", \.upstreamResource).styled(.dim).id("source"),
         .text("NODE", 18, 7, "the node that runs the link", \.node).field("node").styled(.dim),
     ]
 

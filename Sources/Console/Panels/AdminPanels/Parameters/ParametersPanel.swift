@@ -45,5 +45,6 @@ private let parameterColumns: [Column<ListedParameter>] = [
     .text("COMPONENT", 19, 0, "the component that uses it; 'global' if it is broker-wide", \.component)
         .field("component", "shovel, federation-upstream, global …"),
     .text("VHOST", 10, 1, "the vhost it is in", \.vhost).field("vhost").written { $0.vhost ?? "" },
-    .text("VALUE", 28, 2, "its value, without passwords") { "\($0.value)" }.wider((120, 60), (160, 96)).styled(.dim),
+    .text("VALUE", 28, 2, "its value, without passwords") { "\($0.value)" }.wider((120, 60), (160, 96)).styled(.dim)
+        .id("value"),
 ]

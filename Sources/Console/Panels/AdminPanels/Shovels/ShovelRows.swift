@@ -8,15 +8,17 @@ enum ShovelRows {
             "STATE", 10, 0, "running, starting, flow (slowed down), terminated …; no status: no node reports it",
             \.stateText
         ).field("state", "running, starting, terminated …").styled(\.role),
-        .text("SOURCE", 18, 1, "the queue or exchange that it takes messages from", \.source.title).wider((150, 28)),
+        .text("SOURCE", 18, 1, "the queue or exchange that it takes messages from", \.source.title).wider((150, 28))
+            .id("source"),
         .field("source", "its source queue or exchange", text: \.source.name),
-        .text("DESTINATION", 18, 2, "the queue or exchange that it publishes to", \.destination.title).wider((150, 28)),
+        .text("DESTINATION", 18, 2, "the queue or exchange that it publishes to", \.destination.title).wider((150, 28))
+            .id("destination"),
         .field("destination", "its destination queue or exchange", text: \.destination.name),
         .count("MOVED", 6, 3, "messages moved since it started", \.forwarded).field("moved"),
         .count("PEND", 5, 6, "messages that it holds until the destination takes more", \.pending)
             .field("pending", "messages that it holds"),
-        .text("FROM", 24, 5, "the source's broker") { $0.source.uri.map(brokerTitle) }.styled(.dim),
-        .text("TO", 24, 4, "the destination's broker") { $0.destination.uri.map(brokerTitle) }.styled(.dim),
+        .text("FROM", 24, 5, "the source's broker") { $0.source.uri.map(brokerTitle) }.styled(.dim).id("from"),
+        .text("TO", 24, 4, "the destination's broker") { $0.destination.uri.map(brokerTitle) }.styled(.dim).id("to"),
         .text("NODE", 18, 7, "the node that runs it", \.node).field("node").styled(.dim),
     ]
 

@@ -54,14 +54,16 @@ package struct UsersPanel: ListPanel {
 
 private let userColumns: [Column<ListedUser>] = [
     .name("USER", 12, "the user's name", \.name).keptWhole,
-    .text("TAGS", 22, 0, "what it may do in the management API; AMQP needs no tag") { $0.tags.joined(separator: " ") },
+    .text("TAGS", 22, 0, "what it may do in the management API; AMQP needs no tag") { $0.tags.joined(separator: " ") }
+        .id("tags"),
     .text("PASSWORD", 8, 2, "whether it can log in with a password") { $0.hasPassword ? "yes" : "none" }
-        .styled(.dim) { !$0.hasPassword },
+        .styled(.dim) { !$0.hasPassword }.id("password"),
     .text("VHOSTS", 18, 1, "the vhosts that it may connect to") {
         $0.permissions.isEmpty ? "no access" : $0.permissions.map(\.vhost).joined(separator: " ")
-    }.wider((120, 44), (160, 80)).styled(.warning, if: \.permissions.isEmpty),
-    .limit("MAX-CONN", 8, 3, "its connection limit") { $0.limits[LimitInfo.connections] },
-    .limit("MAX-CHAN", 8, 4, "its channel limit, across all its connections") { $0.limits[LimitInfo.channels] },
+    }.wider((120, 44), (160, 80)).styled(.warning, if: \.permissions.isEmpty).id("vhosts"),
+    .limit("MAX-CONN", 8, 3, "its connection limit") { $0.limits[LimitInfo.connections] }.id("max-connections"),
+    .limit("MAX-CHAN", 8, 4, "its channel limit, across all its connections") { $0.limits[LimitInfo.channels] }
+        .id("max-channels"),
 ]
 
 private func row(_ user: ListedUser, isLogin: Bool) -> Row<ListedUser> {

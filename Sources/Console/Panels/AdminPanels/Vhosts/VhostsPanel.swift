@@ -87,14 +87,14 @@ private let vhostColumns: [Column<ListedVhost>] = [
     .text("TYPE", 7, 2, "the type of queues that are declared without one", \.info.defaultQueueType)
         .field("type", "its default queue type"),
     .count("READY", 5, 0, "messages that wait for a consumer", \.info.messagesReady).field("ready"),
-    .count("UNACK", 5, 4, "deliveries that are not acknowledged yet", \.info.messagesUnacknowledged),
+    .count("UNACK", 5, 4, "deliveries that are not acknowledged yet", \.info.messagesUnacknowledged).id("unacked"),
     .count("USERS", 5, 3, "users with a permission in it", \.permissions?.count)
         .field("users", "the number of users with a permission in it"),
-    .limit("MAX-CONN", 8, 1, "its connection limit") { $0.limits[LimitInfo.connections] },
-    .limit("MAX-QUEUES", 10, 1, "its queue limit") { $0.limits[LimitInfo.queues] },
-    .text("TAGS", 16, 6, "free-form labels") { ($0.info.tags ?? []).joined(separator: " ") }.styled(.dim),
+    .limit("MAX-CONN", 8, 1, "its connection limit") { $0.limits[LimitInfo.connections] }.id("max-connections"),
+    .limit("MAX-QUEUES", 10, 1, "its queue limit") { $0.limits[LimitInfo.queues] }.id("max-queues"),
+    .text("TAGS", 16, 6, "free-form labels") { ($0.info.tags ?? []).joined(separator: " ") }.styled(.dim).id("tags"),
     .text("DESCRIPTION", 16, 5, "a free-form description") { $0.info.description ?? "" }.wider((120, 32), (160, 64))
-        .styled(.dim),
+        .styled(.dim).id("description"),
 ]
 
 private func row(_ vhost: ListedVhost) -> Row<ListedVhost> {

@@ -9,10 +9,10 @@ package enum ChannelRows {
                 $0.confirm == true ? "confirms" : nil, $0.transactional == true ? "transactions" : nil,
                 $0.state == "flow" ? "slowed" : nil,
             ]
-        },
+        }.id("mode"),
         .number("PREF", 5, 2, "prefetch of each consumer; ∞ no limit; * shared by all consumers of the channel") {
             prefetch($0).number
-        }.written { prefetch($0).text },
+        }.written { prefetch($0).text }.id("prefetch"),
         .count("UNACK", 6, 0, "deliveries not acknowledged", \.messagesUnacknowledged).field("unacked"),
         .count("UNCONF", 6, 0, "publishes not confirmed yet", \.messagesUnconfirmed)
             .field("unconfirmed", "publishes not confirmed")
@@ -27,7 +27,7 @@ package enum ChannelRows {
         .number("UNRTE/s", 7, 6, "published messages per second that reach no queue", \.unroutableRate)
             .field("unroutable"),
         .count("CONS", 4, 7, "consumers", \.consumerCount).field("consumers", "consumers on it"),
-        .text("ADDRESS", 21, 8, "the client's address and port", \.connectionDetails?.address),
+        .text("ADDRESS", 21, 8, "the client's address and port", \.connectionDetails?.address).id("address"),
         .text("STATE", 8, 8, "the channel's state: running, idle, flow …", \.state)
             .field("state", "running, idle, flow …"),
         .text("VHOST", 8, 9, "the vhost of its connection", \.vhost).field("vhost", "the vhost it is in"),

@@ -8,13 +8,14 @@ enum ConsumerRows {
         .field("vhost", "the vhost of the queue", text: \.info.queue?.vhost),
         .text("TAG", 8, 4, "the consumer tag", \.info.consumerTag).field("tag", "the full consumer tag")
             .wider((110, 20), (150, 32)),
-        .text("CLIENT", 21, 3, "the client's name, else its product and address", \.client).wider((150, 32)),
+        .text("CLIENT", 21, 3, "the client's name, else its product and address", \.client).wider((150, 32))
+            .id("client"),
         .field("host", "the client's address", text: \.info.channelDetails?.peerHost),
-        .count("CH", 3, 5, "the number of its channel on the connection", \.info.channelDetails?.number),
+        .count("CH", 3, 5, "the number of its channel on the connection", \.info.channelDetails?.number).id("channel"),
         .text("ACK", 6, 2, "the ack mode: manual or auto", \.ackMode).field("ack"),
         .number("PREF", 5, 1, "deliveries it may hold unacknowledged; ∞ for no limit") {
             prefetch($0).map { $0 == 0 ? .infinity : Double($0) }
-        }.written { prefetch($0) == 0 ? "∞" : Figures.count(prefetch($0)) },
+        }.written { prefetch($0) == 0 ? "∞" : Figures.count(prefetch($0)) }.id("prefetch"),
         .field("prefetch", "deliveries it may hold; 0 for no limit", count: \.info.prefetchCount),
         .count("UNACK", 6, 0, "unacknowledged deliveries of its channel, which other consumers may share", \.unacked)
             .field("unacked", "unacknowledged deliveries of its channel").styled(.warning, if: \.isBlocked),
@@ -22,13 +23,14 @@ enum ConsumerRows {
             "LAST ACK", 8, 0, "time without an ack while it holds messages; > means at least, ! marks a problem"
         ) {
             $0.ackWait.map { $0.length / .seconds(1) }
-        }.written { waitText($0) + ($0.isBlocked ? "!" : "") }.styled(.warning, if: \.isBlocked),
+        }.written { waitText($0) + ($0.isBlocked ? "!" : "") }.styled(.warning, if: \.isBlocked).id("last-ack"),
         .field(
             "no-ack", "seconds without an ack on its channel",
             count: { $0.ackWait.map { Int($0.length.components.seconds) } }),
         .text("USER", 9, 6, "the user of its connection", \.info.channelDetails?.user)
             .field("user", "the connected user"),
-        .text("STATE", 8, 7, "the state that the broker reports: up, waiting, blocked …", \.info.activityStatus),
+        .text("STATE", 8, 7, "the state that the broker reports: up, waiting, blocked …", \.info.activityStatus)
+            .id("state"),
         .text("NODE", 18, 8, "the node it is connected to", \.info.channelDetails?.node).field("node"),
         .field("active", "'no' while another consumer is the single active one", flag: \.info.active),
         .field("exclusive", "whether it is the only consumer allowed on the queue", flag: \.info.exclusive),

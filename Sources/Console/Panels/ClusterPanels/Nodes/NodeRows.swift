@@ -57,39 +57,41 @@ package enum NodeRows {
             "STATE", 8, 0,
             "running, draining, stopped (on purpose), starting, silent, cut off, minority, stray, degraded, paused, crashed, down, unknown",
             \.state?.rawValue
-        ).styled(\.state?.role),
+        ).styled(\.state?.role).id("state"),
         .text(
             "SAFE TO STOP", 14, 1,
             "whether it may be stopped now, or how many queues would be unavailable; its detail says why", \.stop?.word
-        ).styled(\.stop?.role),
+        ).styled(\.stop?.role).id("safe-to-stop"),
         .text("RELEASE", 7, 3, "the release that it runs", \.info.version).field("release"),
         .count("LEADERS", 7, 1, "loaded queues that it leads or stores", \.roles?.leaders)
-            .written { $0.text($0.roles?.leaders) },
+            .written { $0.text($0.roles?.leaders) }.id("leaders"),
         .count("FOLLOWERS", 9, 2, "replicated queues in which it is a follower", \.roles?.followers)
-            .written { $0.text($0.roles?.followers) },
+            .written { $0.text($0.roles?.followers) }.id("followers"),
         .count("MIRRORS", 7, 3, "its mirrors; in sync/all if some are not in sync", \.roles?.mirrors)
-            .written { $0.mirrorsBehind ?? $0.text($0.roles?.mirrors) }.styled(.warning) { $0.mirrorsBehind != nil },
+            .written { $0.mirrorsBehind ?? $0.text($0.roles?.mirrors) }.styled(.warning) { $0.mirrorsBehind != nil }
+            .id("mirrors"),
         .count("LAG", 5, 5, "entries of the watched quorum queues that it has not written yet") {
             $0.context.lag(of: $0.info.name)
-        },
+        }.id("lag"),
         .text("LINKS", 14, 4, "ok, or its links that are cut or slow") {
             $0.context.linkWords(of: $0.info)
-        }.styled(.critical) { $0.faultyLinks?.isEmpty == false },
+        }.styled(.critical) { $0.faultyLinks?.isEmpty == false }.id("links"),
         .bytes("MEM/LIMIT", 12, 2, "memory in use and the limit above which publishers are blocked", \.info.memUsed)
             .field("memory", "memory in use")
             .written { "\(Figures.bytes($0.info.memUsed))/\(Figures.bytes($0.info.memLimit))" },
         .meter("USED", 12, 5, "memory in use, as a share of the limit") { share($0.info) }
-            .styled(.warning) { share($0.info) ?? 0 > highMemoryShare },
+            .styled(.warning) { share($0.info) ?? 0 > highMemoryShare }.id("memory-used"),
         .bytes("DISK", 6, 6, "free space on its data disk", \.info.diskFree).field("disk", "disk space free"),
         .count("UP", 5, 7, "time since it started", \.info.uptime)
-            .written { Figures.age($0.info.uptime.map { .milliseconds($0) }) },
+            .written { Figures.age($0.info.uptime.map { .milliseconds($0) }) }.id("uptime"),
         .field("uptime", "seconds since it started", count: { $0.info.uptime.map { $0 / 1000 } }),
-        .number("FD%", 4, 9, "file descriptors in use", \.descriptors).written { $0.descriptors.map(Figures.percent) },
+        .number("FD%", 4, 9, "file descriptors in use", \.descriptors).written { $0.descriptors.map(Figures.percent) }
+            .id("files"),
         .field("fd", "file descriptors in use", count: \.info.fdUsed),
         .count("SOCK", 5, 10, "sockets in use", \.info.socketsUsed).field("sockets"),
         .count("RUNQ", 5, 11, "processes waiting to run", \.info.runQueue).field("runq"),
         .text("ALARM", 11, 0, "memory, disk, partition; - for none") { alarmText($0.info) }
-            .styled(.critical) { !alarms($0.info).isEmpty },
+            .styled(.critical) { !alarms($0.info).isEmpty }.id("alarm"),
         .field("memory-alarm", "whether a memory alarm blocks publishers", flag: \.info.memAlarm),
         .field("disk-alarm", "whether a disk alarm blocks publishers", flag: \.info.diskFreeAlarm),
         .field("partitions", "nodes that it cannot reach", count: \.info.partitions.count),

@@ -86,17 +86,17 @@ private let auditColumns: [Column<AuditResults.Item>] = [
     .count(
         "SEVERITY", 9, 0, "critical: lost now or at a restart; warning: after a rare event; note: probably intended",
         \.level.rank
-    ).aligned(right: false).written(\.level.word).styled(\.level.role),
+    ).aligned(right: false).written(\.level.word).styled(\.level.role).id("severity"),
     .field("severity", "critical, warning or note", text: \.finding?.severity.rawValue),
     .text("RULE", 28, 0, "the kind of weakness; warren audit --list-rules explains each", \.finding?.rule.rawValue)
         .field("rule", "the rule that found it").written { $0.finding?.rule.rawValue ?? "" },
     .text("FIX", 3, 1, "yes: the console can make the change; otherwise a client must change") {
         $0.hasFix ? "yes" : ""
-    }.styled(.key),
+    }.styled(.key).id("fix"),
     .field("fix", "whether the console can fix it", flag: \.hasFix),
     .text("VHOST", 8, 3, "the vhost it is in", \.ref.id.vhost).field("vhost", "its vhost").from(100),
     .text("WHAT IS LOST", 60, 4, "what is lost, and when", \.words).from(150).wider((200, 110))
-        .drawn { TextWidth.cutEnd($0.words, $1) }.styled(.dim),
+        .drawn { TextWidth.cutEnd($0.words, $1) }.styled(.dim).id("loss"),
 ]
 
 extension Severity {

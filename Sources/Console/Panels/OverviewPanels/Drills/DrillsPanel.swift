@@ -69,20 +69,20 @@ extension ObjectRef {
 private let drillColumns: [Column<DrillReports.Entry>] = [
     .count("#", 2, 0, "the order of the drills: from the publisher to the cluster") {
         Drill.allCases.firstIndex(of: $0.drill).map { $0 + 1 }
-    }.styled(.dim),
+    }.styled(.dim).id("number"),
     .name("DRILL", 12, "its name, also for warren drill run", \.drill.rawValue),
     .text("VERDICT", 19, 0, "holds, fails as documented, fails, skipped or unfinished") {
         $0.report?.summary ?? "not run"
     }
-    .styled { $0.report == nil ? .dim : $0.report?.verdict?.role ?? .title },
+    .styled { $0.report == nil ? .dim : $0.report?.verdict?.role ?? .title }.id("verdict"),
     .field("verdict", "the verdict of its last report", text: \.report?.verdict?.rawValue),
     .number("TIME", 5, 2, "how long it ran", \.report?.seconds)
-        .written { Figures.age($0.report.map { .seconds($0.seconds) }) },
+        .written { Figures.age($0.report.map { .seconds($0.seconds) }) }.id("time"),
     .text("RAN ON", 11, 1, "this broker, or a throw-away cluster") {
         guard $0.report != nil else { return "" }
         return $0.isHere ? "this broker" : "throw-away"
-    },
-    .text("CLAIM", 60, 3, "what it tests", \.drill.claim).styled(.dim),
+    }.id("ran-on"),
+    .text("CLAIM", 60, 3, "what it tests", \.drill.claim).styled(.dim).id("claim"),
 ]
 
 extension DrillReport.Verdict {

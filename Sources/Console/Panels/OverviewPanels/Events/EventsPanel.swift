@@ -85,7 +85,8 @@ private struct ListedEvent: Sendable {
 private let eventColumns: [Column<ListedEvent>] = [
     .number("TIME", 16, 0, "month, day and time on this machine's clock", \.event.time)
         .written { $0.clock.dayAndTime($0.event.time, decimals: 1) }.styled(
-            .dim),
+            .dim
+        ).id("time"),
     .text("KIND", 7, 2, "node, leader, alarm, problem, action or console", \.event.kind.rawValue).field("kind").styled(
         .dim),
     .text("SUBJECT", 20, 1, "the node, queue or other object", \.event.subject).field("subject"),

@@ -53,7 +53,7 @@ struct QueueRanking: Sendable {
 }
 
 /// Asks for the queues with the most publishes.
-struct RankByRate: Request {
+struct RankByRate: PanelRequest {
     let vhost: String?
 
     func send(_ context: BrokerServices) {

@@ -82,15 +82,17 @@ package struct UpgradePanel: ListPanel {
 
     private static let columns: [Column<UpgradeRow>] = [
         .name("OBJECT", 26, "the flag, client, queue or policy to deal with", \.title).keptWhole,
-        .count("STEP", 5, 0, "the order in which to fix things", \.place).written { $0.step.map(String.init) ?? "" },
-        .text("IF IGNORED", 26, 0, "what happens in the upgrade", \.impact).styled(\.role),
+        .count("STEP", 5, 0, "the order in which to fix things", \.place).written { $0.step.map(String.init) ?? "" }
+            .id("step"),
+        .text("IF IGNORED", 26, 0, "what happens in the upgrade", \.impact).styled(\.role).id("if-ignored"),
         .text("RULE", 21, 2, "the kind of problem") { $0.item?.rule.rawValue ?? "" }.field(
             "rule", "the rule that found it"),
         .text("FIX", 3, 0, "yes: the console can make the change now") { $0.item?.fix == nil ? "" : "yes" }.styled(
-            .key),
+            .key
+        ).id("fix"),
         .text("VHOST", 8, 3, "the vhost it is in") { $0.item?.id.vhost ?? "" }.field("vhost", "its vhost").from(100),
         .text("DETAILS", 36, 4, "what is particular to it", \.details).from(120).wider((160, 70))
-            .drawn { TextWidth.cutEnd($0.details, $1) }.styled(.dim),
+            .drawn { TextWidth.cutEnd($0.details, $1) }.styled(.dim).id("details"),
     ]
 }
 

@@ -8,7 +8,7 @@ enum ExchangeRows {
         .text("TYPE", 8, 0, "how it routes: direct, fanout, topic, headers, or a plugin's type", \.type)
             .field("type", "direct, fanout, topic, headers …"),
         .text("FEAT", 6, 3, "D durable, A auto-delete, I internal, AE alternate exchange, + other arguments", features)
-            .spelled { exchange in flags(exchange).map { $0.isSet ? $0.word : nil } },
+            .spelled { exchange in flags(exchange).map { $0.isSet ? $0.word : nil } }.id("features"),
         .text(
             "ALTERNATE", 16, 4, "the alternate exchange: gets the messages that match no binding", \.alternateExchange
         )
@@ -18,9 +18,9 @@ enum ExchangeRows {
             .field("in", "messages published into it per second").styled(.dim, if: isUnused),
         .number("OUT/s", 6, 2, "messages routed per second, counted once for each queue") {
             isUnused($0) ? nil : $0.publishOut?.rate ?? 0
-        }.styled(.dim, if: isUnused),
+        }.styled(.dim, if: isUnused).id("out"),
         .field("out", "messages routed per second", number: \.publishOut?.rate),
-        .count("IN", 6, 5, "messages published to it so far", \.publishIn?.value),
+        .count("IN", 6, 5, "messages published to it so far", \.publishIn?.value).id("published"),
         .text("POLICY", 10, 6, "the policy that applies", \.policy).field("policy").written { $0.policy ?? "" },
         .field("durable", "whether it survives a restart", flag: \.durable),
         .field("auto-delete", "whether it is deleted when its last binding is removed", flag: \.autoDelete),

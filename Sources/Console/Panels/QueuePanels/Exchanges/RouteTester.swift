@@ -16,7 +16,7 @@ extension Action {
 }
 
 /// Reads the exchanges, bindings, queues and policies of a vhost for the route tester.
-struct ReadTopology: Request {
+struct ReadTopology: PanelRequest {
     let vhost: String
 
     func send(_ context: BrokerServices) {

@@ -228,7 +228,7 @@ extension Mutation {
     package static func browse(_ look: MoveOrder, _ ticket: Ticket, for sendBack: MoveOrder? = nil) -> Mutation {
         let reading = ReadOrder.queue(look.from, count: look.count, safetyCopies: look.safetyCopies)
         return Mutation(
-            words: Words(verb: "read", inProgress: "Reading", noun: "queue", title: look.from.name),
+            words: Words(verb: "read", inProgress: "Reading", queue: look.from.name),
             target: look.from, changes: [.move(look)], logged: ["count": .integer(look.count)],
             request: Reading(ticket: ticket, order: sendBack ?? look),
             readBlastRadius: { endpoint, effects throws(EndpointError) in

@@ -87,7 +87,7 @@ extension MessagesPanel {
 }
 
 /// Finds the queue that a file was saved from, and opens the file in the browser.
-struct OpenFile: Request {
+struct OpenFile: PanelRequest {
     let path: String
 
     func send(_ context: BrokerServices) {
@@ -107,7 +107,7 @@ struct OpenFile: Request {
 }
 
 /// Counts the messages that exist only in the files of a directory.
-struct CountTaken: Request {
+struct CountTaken: PanelRequest {
     let folder: String
 
     func send(_ context: BrokerServices) {
@@ -162,7 +162,7 @@ extension Mutation {
 
         let move = Mutation.move(order, heldBy: feed.ticket)
         return Mutation(
-            words: Words(verb: "empty", inProgress: "Emptying", noun: "queue", title: queue.name, button: "Remove"),
+            words: Words(verb: "empty", inProgress: "Emptying", queue: queue.name, button: "Remove"),
             target: queue, changes: move.changes, logged: move.logged, request: order,
             readBlastRadius: { endpoint, _ throws(EndpointError) in
                 let (needed, free) = try await check(endpoint)

@@ -5,7 +5,7 @@ package import WarrenMessagesModel
 import WarrenTopology
 
 /// A request from the console to the ``MessageFeedWorker``. The ticket identifies the reading.
-package enum ReadCommand: Request {
+package enum ReadCommand: PanelRequest {
     /// Begin to read a stream, and end the reading before it. A tail is a change, so it begins as a ``Mutation``.
     case begin(Ticket, QueueID, StreamStart)
     /// Begin to search a file, and end the reading before it.

@@ -31,8 +31,8 @@ extension Mutation {
         let (verb, inProgress) = order.verbs
         return Mutation(
             words: Words(
-                verb: verb, inProgress: inProgress.capitalizedFirst, noun: "queue",
-                title: order.from.name + (order.namesTarget ? " to \(order.target.words)" : ""),
+                verb: verb, inProgress: inProgress.capitalizedFirst,
+                queue: order.from.name + (order.namesTarget ? " to \(order.target.words)" : ""),
                 button: order.target == .nowhere ? "Drop" : "Start"),
             target: order.from, changes: [.move(order)], logged: order.logged, request: order,
             readBlastRadius: { _, effects in BlastRadius { _ in [summary ?? order.summary] + effects.planDetails } },

@@ -215,7 +215,7 @@ extension Action {
 }
 
 /// Reads the folder of the copies, and opens a menu of them, the newest first.
-struct ListCopies: Request {
+struct ListCopies: PanelRequest {
     /// The entries of the menu for one copy, in their order.
     private enum Command: String, CaseIterable {
         case restore, remove, browse

@@ -24,8 +24,8 @@ enum PolicyRows {
             \.queueCount
         )
         .written { Figures.count($0.queueCount) + ($0.isMarked ? "!" : "") }
-        .styled(.dim) { $0.queueCount == 0 }.styled(.warning, if: \.isMarked),
-        .text("DEFINITION", 40, 4, "its settings", \.info.settings).styled(.dim),
+        .styled(.dim) { $0.queueCount == 0 }.styled(.warning, if: \.isMarked).id("queues"),
+        .text("DEFINITION", 40, 4, "its settings", \.info.settings).styled(.dim).id("definition"),
     ]
 
     /// Above this product of policies and queues, only the detail of a policy matches its pattern against all names.

@@ -60,7 +60,7 @@ extension Mutation {
     package static func convert(_ order: MoveOrder) -> Mutation {
         let move = Mutation.move(order)
         var conversion = Mutation(
-            words: Words(verb: "convert", inProgress: "Converting", noun: "queue", title: order.from.name),
+            words: Words(verb: "convert", inProgress: "Converting", queue: order.from.name),
             target: order.from, changes: [.convertQueue(order.from)], kind: .conversion,
             readBlastRadius: { _, effects in BlastRadius { _ in effects.planDetails } },
             refusal: move.refusal, willStart: move.willStart,

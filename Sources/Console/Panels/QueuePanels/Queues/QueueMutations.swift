@@ -3,7 +3,7 @@ package import WarrenChanges
 extension Mutation {
     package static func declareQueue(_ id: QueueID, _ settings: QueueSettings) -> Mutation {
         Mutation(
-            words: Words(verb: "declare", inProgress: "Declaring", noun: "queue", title: id.name),
+            words: Words(verb: "declare", inProgress: "Declaring", queue: id.name),
             target: id, changes: [.declareQueue(id, settings)],
             logged: [
                 "durable": .bool(settings.durable), "auto_delete": .bool(settings.autoDelete),
@@ -38,7 +38,7 @@ extension Mutation {
     /// Removes a queue's ready messages.
     package static func purgeQueue(_ id: QueueID) -> Mutation {
         Mutation(
-            words: Words(verb: "purge", inProgress: "Purging", noun: "queue", title: id.name),
+            words: Words(verb: "purge", inProgress: "Purging", queue: id.name),
             target: id, changes: [.purgeQueue(id)], kind: .purge,
             readBlastRadius: { endpoint, _ throws(EndpointError) in
                 .purging(try await endpoint.queue(vhost: id.vhost, name: id.name))
@@ -52,7 +52,7 @@ extension Mutation {
     /// Deletes a queue with its messages. `ifEmpty` and `ifUnused` restrict the deletion to an empty or unused queue.
     package static func deleteQueue(_ id: QueueID, ifEmpty: Bool, ifUnused: Bool, copy: QueueCopy? = nil) -> Mutation {
         Mutation(
-            words: Words(verb: "delete", inProgress: "Deleting", noun: "queue", title: id.name),
+            words: Words(verb: "delete", inProgress: "Deleting", queue: id.name),
             target: id, changes: [.deleteQueue(id)],
             logged: ["if_empty": .bool(ifEmpty), "if_unused": .bool(ifUnused)],
             readBlastRadius: { endpoint, effects throws(EndpointError) in

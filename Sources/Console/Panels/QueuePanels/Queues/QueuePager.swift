@@ -7,9 +7,9 @@ struct QueuePager: ListArranger {
     let sendsFilter = true
 
     func sortKeys(_ columns: [Column<ObjectRow>]) -> [SortKey] {
-        Self.fields.map { SortKey(title: $0.words, column: QueueRows.sortFields.firstIndex(of: $0)) }
+        Self.fields.map { SortKey(id: $0.rawValue, title: $0.words, column: QueueRows.sortFields.firstIndex(of: $0)) }
             + QueueHistorySort.allCases.map {
-                SortKey(title: $0.title, column: QueueRows.historySorts.firstIndex(of: $0))
+                SortKey(id: $0.rawValue, title: $0.title, column: QueueRows.historySorts.firstIndex(of: $0))
             }
     }
 
@@ -144,8 +144,10 @@ extension Filter<QueueInfo> {
 }
 
 /// A sort key that needs the history of a queue. The broker cannot sort by it, so only the loaded queues are sorted.
-enum QueueHistorySort: CaseIterable {
-    case trend, netRate, outlook
+enum QueueHistorySort: String, CaseIterable {
+    case trend
+    case netRate = "net"
+    case outlook
 
     /// Its name in the sort menu.
     fileprivate var title: String {

@@ -140,7 +140,7 @@ struct QueuePath: Sendable {
     }
 }
 
-struct ReadPath: Request {
+struct ReadPath: PanelRequest {
     let queue: QueueID
     let consumers: [ConsumerInfo]
 

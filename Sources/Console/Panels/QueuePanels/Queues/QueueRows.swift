@@ -57,22 +57,22 @@ enum QueueRows {
             $0.written { $0.readyText + ($0.overflows && !$0.isPurgePending ? "!" : "") }
                 .styled { $0.overflows ? $0.severity.role : nil }.styled(.stale, if: \.isPurgePending)
         },
-        .init(ofRow: .folded("RETRY", "messages in its folded retry queues", \.family?.retries)),
-        .init(ofRow: .folded("DEAD", "messages in its folded dead-letter queues", \.family?.deadLetters)),
+        .init(ofRow: .folded("RETRY", "messages in its folded retry queues", \.family?.retries).id("retry")),
+        .init(ofRow: .folded("DEAD", "messages in its folded dead-letter queues", \.family?.deadLetters).id("dead")),
         .init(
             ofRow: .number("TREND", 10, 6, "ready messages over the last minute, each queue on its own scale") { row in
                 // A trend is sorted by its size relative to the backlog.
                 row.outlook.net.map { $0 / Double(max(1, row.queue.messagesReady ?? 0)) }
             }.aligned(right: false).wider((160, 16)).written { _ in "" }.styled {
                 $0.isProblem ? $0.severity.role : .depth
-            }.trends { $0.trend(endingAt: $0.seenAt)($1) }, by: .trend),
+            }.trends { $0.trend(endingAt: $0.seenAt)($1) }.id("trend"), by: .trend),
         .init(
             ofRow: .number("NET/min", 7, 2, "change in ready messages over the last minute") {
                 $0.outlook.net.map { ($0 * Backlog.period).rounded() }
             }.written(\.outlook.netText).dimmedIfZero.field("net"), by: .netRate),
         .init(
             ofRow: .number("OUTLOOK", 12, 5, "when it will be full or empty if the trend continues", \.outlook.urgency)
-                .aligned(right: false).written(\.outlook.text).styled(\.outlookRole), by: .outlook),
+                .aligned(right: false).written(\.outlook.text).styled(\.outlookRole).id("outlook"), by: .outlook),
         .init(
             .count(
                 "UNACK", unackedWidth, 0,
@@ -109,7 +109,7 @@ enum QueueRows {
         .init(
             .picture("FEAT", 4, 11, "D durable, A auto-delete, X exclusive, + other arguments").from(wide)
                 .written(features).styled(.dim)
-                .spelled { queue in flags.filter { $0.isSet(queue) }.map(\.word) }),
+                .spelled { queue in flags.filter { $0.isSet(queue) }.map(\.word) }.id("features")),
         .init(
             .count("TOTAL", 6, 8, "total of ready, unacknowledged and held") { $0.messages }.from(wide).dimmedIfZero
                 .field("total", "all messages: ready, unacknowledged, delayed, dead letters"), by: .messages),
@@ -136,7 +136,7 @@ enum QueueRows {
         .init(
             .picture("UTIL", 5, 13, "consumer utilisation: the share of time the queue could deliver immediately")
                 .aligned(right: true).from(wide).styled(.dim) { $0.consumerUtilisation == nil }
-                .written { $0.consumerUtilisation.map { Figures.percent(min($0, 1)) + "%" } }),
+                .written { $0.consumerUtilisation.map { Figures.percent(min($0, 1)) + "%" } }.id("utilisation")),
         .init(.field("durable", "whether it survives a restart", flag: { $0.durable })),
         .init(.field("auto-delete", "whether it is deleted when its last consumer leaves", flag: { $0.autoDelete })),
         .init(.field("exclusive", "whether it belongs to one connection", flag: { $0.exclusive })),

@@ -95,7 +95,7 @@ extension Mutation {
     static func addReplica(_ id: QueueID, node: String) -> Mutation {
         Mutation(
             words: Words(
-                verb: "add member to", inProgress: "Adding a member to", noun: "queue", title: "\(id.name) on \(node)"),
+                verb: "add member to", inProgress: "Adding a member to", queue: "\(id.name) on \(node)"),
             target: id, changes: [.rearrangeReplicas],
             logged: ["node": .string(node)],
             perform: { context throws(EndpointError) in
@@ -109,8 +109,8 @@ extension Mutation {
     static func removeReplica(_ id: QueueID, node: String) -> Mutation {
         Mutation(
             words: Words(
-                verb: "remove member from", inProgress: "Removing a member from", noun: "queue",
-                title: "\(id.name) on \(node)"),
+                verb: "remove member from", inProgress: "Removing a member from",
+                queue: "\(id.name) on \(node)"),
             target: id, changes: [.rearrangeReplicas],
             logged: ["node": .string(node)],
             refusal: { state in
@@ -129,8 +129,8 @@ extension Mutation {
     package static func transferLeader(_ id: QueueID, to node: String) -> Mutation {
         Mutation(
             words: Words(
-                verb: "move leader of", inProgress: "Moving the leader of", noun: "queue",
-                title: "\(id.name) to \(node)"),
+                verb: "move leader of", inProgress: "Moving the leader of",
+                queue: "\(id.name) to \(node)"),
             target: id, changes: [.rearrangeReplicas],
             logged: ["node": .string(node)],
             perform: { context throws(EndpointError) in

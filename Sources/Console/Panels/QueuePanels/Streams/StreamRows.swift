@@ -10,20 +10,21 @@ enum StreamRows {
         ).field("messages", "the messages that it keeps"),
         .number(
             "IN/s", 6, 2, "messages published over AMQP per second; the stream protocol is not counted",
-            \.queue.messageStats?.publish?.rate),
+            \.queue.messageStats?.publish?.rate
+        ).id("in"),
         .count("READERS", 8, 1, "its consumers, over AMQP or the stream protocol", \.queue.consumers)
             .field("readers", "its consumers"),
         .count("LAG", 6, 0, "how many messages its slowest stream protocol reader is behind", \.lag)
             .field("lag", "how far its slowest reader is behind"),
-        .count("PUBS", 5, 4, "its publishers over the stream protocol", \.publishers?.count),
+        .count("PUBS", 5, 4, "its publishers over the stream protocol", \.publishers?.count).id("publishers"),
         .count("SEGS", 5, 5, "its segment files; retention deletes whole segments", \.segments)
             .field("segments", "its segment files"),
         .count("MEMBERS", 8, 3, "running members / all members", \.queue.online?.count)
             .written { both($0.queue.online, $0.queue.members).map { "\($0.count)/\($1.count)" } }
-            .styled(.warning) { !$0.downMembers.isEmpty },
+            .styled(.warning) { !$0.downMembers.isEmpty }.id("members"),
         .text("RETENTION", 20, 6, "the age and the size above which old segments are deleted") {
             $0.retention ?? "none"
-        },
+        }.id("retention"),
         .text("LEADER", 22, 7, "the node that writes it") { $0.queue.leader ?? $0.queue.node }.field("leader")
             .from(120),
     ]

@@ -2,8 +2,8 @@ import Synchronization
 
 /// Something that a panel asks of the runner besides polls and mutations. Its answers come back through
 /// ``BrokerServices/post``.
-package protocol Request: Hashable, Sendable {
-    /// Begins the work, and returns at once: the caller owns the screen.
+package protocol PanelRequest: Hashable, Sendable {
+    /// Starts the work and returns immediately, because it is called on the thread that draws the screen.
     func send(_ context: BrokerServices)
 }
 
@@ -12,9 +12,9 @@ package protocol Worker: Sendable {
     init(_ context: BrokerServices)
     /// The user has asked for new data.
     func refresh()
-    /// Ends the tasks for good.
+    /// Cancels the tasks permanently.
     func close()
-    /// Whether it has something on the broker that it must remove before the process ends. It posts an event afterwards.
+    /// Whether it still has to clean up on the broker before the process exits. It posts an event when it has finished.
     var isBusy: Bool { get }
 }
 
