@@ -49,7 +49,7 @@ package enum Figures {
 
     /// A size in bytes that is given as a floating-point number, such as a rate. A negative or non-finite one counts as
     /// 0.
-    package static func octets(_ value: Double?) -> String {
+    package static func wholeBytes(_ value: Double?) -> String {
         bytes(value.map { $0.isFinite && $0 > 0 ? Int(min($0, 1e15)) : 0 })
     }
 

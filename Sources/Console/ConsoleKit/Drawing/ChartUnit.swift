@@ -22,7 +22,7 @@ package enum ChartUnit {
         guard let value else { return Figures.notProvided }
         let number =
             switch self {
-            case .bytes, .bytesPerSecond: Figures.octets(value)
+            case .bytes, .bytesPerSecond: Figures.wholeBytes(value)
             case .count: Figures.whole(value)
             case .perSecond: Figures.rate(value)
             }
@@ -31,7 +31,7 @@ package enum ChartUnit {
 
     /// A value at the edge of a scale. A count has all its digits, because the range of a backlog may be narrow.
     func label(_ value: Double) -> String {
-        if isBytes { return Figures.octets(value) }
+        if isBytes { return Figures.wholeBytes(value) }
         if isRate || value >= Self.minAbbreviatedCount { return Figures.scale(value) }
         return String(Int(exactly: value.rounded()) ?? 0)
     }

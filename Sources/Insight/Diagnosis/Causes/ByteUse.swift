@@ -145,13 +145,13 @@ struct ByteUse: Sendable {
 
     var clause: String {
         switch holder {
-        case .queues(let largest, _, _)?: "queues hold \(Figures.octets(heldBytes)); the largest is \(largest.name)"
+        case .queues(let largest, _, _)?: "queues hold \(Figures.wholeBytes(heldBytes)); the largest is \(largest.name)"
         case .transaction(let client, _)?:
-            "the open transaction of \(client.name) holds about \(Figures.octets(heldBytes))"
+            "the open transaction of \(client.name) holds about \(Figures.wholeBytes(heldBytes))"
         case .slowReader(let client, let queue)?:
             "\(client.name) reads \(queue.name) too slowly, and its deliveries pile up in the node"
         case .stream(let id)?: "the stream \(id.name) probably holds the most"
-        case .writeAheadLog?: "the write-ahead log of the quorum queues holds \(Figures.octets(heldBytes))"
+        case .writeAheadLog?: "the write-ahead log of the quorum queues holds \(Figures.wholeBytes(heldBytes))"
         case nil: "what holds the bytes is unknown"
         }
     }
@@ -189,7 +189,7 @@ struct ByteUse: Sendable {
 
     /// The remedies that lose no messages come first.
     var remedies: [Remedy] {
-        let purge = queueBytes.map { Remedy("Queues hold only \(Figures.octets($0)), so purging will not help.") }
+        let purge = queueBytes.map { Remedy("Queues hold only \(Figures.wholeBytes($0)), so purging will not help.") }
         return [raising] + ownRemedies + [purge].compactMap { $0 }
     }
 

@@ -9,9 +9,9 @@ enum ConnectionRows {
             .field("state", "running, flow, blocked, closing …").styled(.warning, if: isThrottled),
         .count("CHAN", 4, 1, "open channels", \.channels).field("channels", "channels open"),
         .number("FROM/s", 7, 3, "bytes received from the client per second", \.received?.rate)
-            .field("received", "bytes received per second").written { Figures.octets($0.received?.rate) },
+            .field("received", "bytes received per second").written { Figures.wholeBytes($0.received?.rate) },
         .number("TO/s", 7, 4, "bytes sent to the client per second", \.sent?.rate)
-            .field("sent", "bytes sent per second").written { Figures.octets($0.sent?.rate) },
+            .field("sent", "bytes sent per second").written { Figures.wholeBytes($0.sent?.rate) },
         .text("ADDRESS", 21, 6, "the client's address and port", \.address).id("address"),
         .text("VHOST", 8, 5, "the vhost it opened", \.vhost).field("vhost", "the vhost it is in"),
         .text("PROTOCOL", 11, 7, "its protocol", \.protocol).field("protocol", "such as \"AMQP 0-9-1\""),
@@ -101,6 +101,6 @@ extension ObjectDetail {
     }
 
     private func traffic(_ measured: Measured?) -> String? {
-        measured.map { "\(Figures.bytes($0.value))  \(Figures.octets($0.rate))/s" }
+        measured.map { "\(Figures.bytes($0.value))  \(Figures.wholeBytes($0.rate))/s" }
     }
 }

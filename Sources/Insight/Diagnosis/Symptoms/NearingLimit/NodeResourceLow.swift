@@ -39,7 +39,7 @@ struct MemoryLow: ProblemRule {
     }
 
     var evidence: [String] {
-        let growth = approach.perSecond.map { " It grows by \(Figures.octets($0))/s on average." } ?? ""
+        let growth = approach.perSecond.map { " It grows by \(Figures.wholeBytes($0))/s on average." } ?? ""
         return ["It uses \(Figures.bytes(gauge.level)) of \(Figures.bytes(gauge.limit)).\(growth)"] + use.evidence
     }
 
@@ -101,7 +101,7 @@ struct DiskLow: ProblemRule {
     }
 
     var evidence: [String] {
-        let loss = approach.perSecond.map { " It falls by \(Figures.octets($0))/s on average." } ?? ""
+        let loss = approach.perSecond.map { " It falls by \(Figures.wholeBytes($0))/s on average." } ?? ""
         return ["\(Figures.bytes(gauge.level)) is free, and the limit is \(Figures.bytes(gauge.limit)).\(loss)"]
             + use.evidence
     }
