@@ -29,10 +29,11 @@ let themes: [Resource] = ["dark", "light", "high-contrast", "colour-blind-safe",
 let program = Target.executableTarget(
     name: "warren",
     dependencies: dependencies([
-        "AMQPClient", "AMQPServer", "Audit", "Auth", "Basics", "Changes", "Config", "ConsoleApp", "Diagnosis",
-        "DrillModel", "Drills", "Engine", "Journal", "Load", "LocalCluster", "ManagementClient", "ManagementModel",
-        "ManagementServer", "Messages", "MessagesModel", "Monitor", "POSIX", "Proxy", "Recording", "Remote", "Reports",
-        "ServerTLS", "Terminal", "CWarrenMalloc", "ArgumentParser", "Logging",
+        "AMQPClient", "AMQPServer", "Audit", "Auth", "Basics", "Changes", "Config", "ConsoleApp", "ConsoleKit",
+        "Diagnosis", "DrillModel", "Drills", "Engine", "Journal", "Load", "LocalCluster", "ManagementClient",
+        "ManagementModel", "ManagementServer", "Messages", "MessagesModel", "Monitor", "POSIX", "PanelKit", "Proxy",
+        "QueuePanels", "Recording", "Remote", "Reports", "ServerTLS", "Terminal", "CWarrenMalloc", "ArgumentParser",
+        "Logging",
     ]), swiftSettings: settings + cold + (isQuickBuild ? [.define("QUICK_BUILD")] : []),
     // The toolchain's default linker takes longer than the compiler needs for a change in a panel.
     linkerSettings: [.unsafeFlags(["-use-ld=lld"], .when(platforms: [.linux]))])
@@ -42,22 +43,40 @@ let console: [Target] = [
     module(
         "Console/ConsoleApp",
         [
-            "AdminPanels", "Changes", "Config", "DrillModel", "MessagesModel", "OverviewPanels", "Pattern", "Recording",
-            "Reports", "Yams",
+            "AdminPanels", "Basics", "Changes", "ClientPanels", "ClusterPanels", "Config", "ConsoleKit", "Diagnosis",
+            "DrillModel", "ManagementModel", "MessagesModel", "Monitor", "OverviewPanels", "PanelKit", "Pattern",
+            "QueuePanels", "Recording", "Reports", "Terminal", "Yams",
         ], flags: small, resources: themes),
     // Panels cannot see the state of the console: only `ConsoleApp` has it.
     module(
         "Console/Panels/OverviewPanels",
-        ["Audit", "Changes", "ClientPanels", "ClusterPanels", "DrillModel", "Recording", "Reports"], flags: small + hot),
+        [
+            "Audit", "Basics", "Changes", "ClientPanels", "ClusterPanels", "ConsoleKit", "Diagnosis", "DrillModel",
+            "ManagementModel", "Monitor", "PanelKit", "QueuePanels", "Recording", "Reports", "Terminal",
+        ], flags: small + hot),
     module(
-        "Console/Panels/AdminPanels", ["Changes", "ClientPanels", "ClusterPanels", "Config", "Reports", "Topology"],
+        "Console/Panels/AdminPanels",
+        [
+            "Basics", "Changes", "ClientPanels", "ClusterPanels", "Config", "ConsoleKit", "Diagnosis",
+            "ManagementModel", "Monitor", "PanelKit", "QueuePanels", "Reports", "Terminal", "Topology",
+        ],
         flags: small),
     module(
-        "Console/Panels/ClusterPanels", ["Changes", "DrillModel", "QueuePanels", "Recording", "Reports"], flags: small),
-    module("Console/Panels/ClientPanels", ["Changes", "QueuePanels"], flags: small),
+        "Console/Panels/ClusterPanels",
+        [
+            "Basics", "Changes", "ConsoleKit", "Diagnosis", "DrillModel", "ManagementModel", "Monitor", "PanelKit",
+            "QueuePanels", "Recording", "Reports", "Terminal",
+        ], flags: small),
+    module(
+        "Console/Panels/ClientPanels",
+        ["Basics", "Changes", "ConsoleKit", "Diagnosis", "ManagementModel", "Monitor", "PanelKit", "Terminal"],
+        flags: small),
     module(
         "Console/Panels/QueuePanels",
-        ["AMQP", "Changes", "Config", "MessagesModel", "PanelKit", "Pattern", "Topology"], flags: small),
+        [
+            "AMQP", "Basics", "Changes", "Config", "ConsoleKit", "Diagnosis", "ManagementModel", "MessagesModel",
+            "Monitor", "PanelKit", "Pattern", "Terminal", "Topology",
+        ], flags: small),
     module(
         "Console/PanelKit",
         [
@@ -192,9 +211,10 @@ let tests: [Target] = [
     test(
         "Console/ConsoleTests",
         [
-            "AMQP", "AdminPanels", "Audit", "Changes", "ClientPanels", "ClusterPanels", "Config", "ConsoleApp",
-            "ConsoleKit", "Diagnosis", "DrillModel", "ManagementModel", "MessagesModel", "Monitor", "OverviewPanels",
-            "PanelKit", "Pattern", "QueuePanels", "Recording", "Reports", "Terminal", "TestSupport", "Topology",
+            "AMQP", "AdminPanels", "Audit", "Basics", "Changes", "ClientPanels", "ClusterPanels", "Config",
+            "ConsoleApp", "ConsoleKit", "Diagnosis", "DrillModel", "ManagementModel", "MessagesModel", "Monitor",
+            "OverviewPanels", "PanelKit", "Pattern", "QueuePanels", "Recording", "Reports", "Terminal", "TestSupport",
+            "Topology",
         ], exclude: ["Goldens"]),
     test("Console/TerminalTests", ["POSIX", "Terminal"]),
     test(
@@ -270,9 +290,9 @@ let tests: [Target] = [
     test(
         "EndToEnd/ConsoleEndToEndTests",
         [
-            "AMQP", "AMQPClient", "AdminPanels", "Basics", "Changes", "ClusterPanels", "ConsoleApp", "DrillModel",
-            "ManagementClient", "ManagementModel", "Messages", "MessagesModel", "Monitor", "OverviewPanels",
-            "QueuePanels", "Recording", "TestSupport", "Topology",
+            "AMQP", "AMQPClient", "AdminPanels", "Basics", "Changes", "ClientPanels", "ClusterPanels", "ConsoleApp",
+            "ConsoleKit", "Diagnosis", "DrillModel", "ManagementClient", "ManagementModel", "Messages", "MessagesModel",
+            "Monitor", "OverviewPanels", "PanelKit", "QueuePanels", "Recording", "Terminal", "TestSupport", "Topology",
         ]),
     // How many tests run at a time. All tests are linked into one program, so only one of them depends on it.
     .target(name: "CWarrenTestWidth", path: "Tests/Support/CWarrenTestWidth", publicHeadersPath: "."),
@@ -285,7 +305,7 @@ let benchmarks: [Target] = [
         path: "Tests/Tools/Benchmarks/Workloads"),
     .executableTarget(name: "Instructions", dependencies: ["Workloads"], path: "Tests/Tools/Benchmarks/Instructions"),
     benchmark("EngineBenchmarks", ["Workloads"]),
-    benchmark("PanelBenchmarks", dependencies(["ConsoleApp", "ManagementModel", "Monitor", "Terminal"])),
+    benchmark("PanelBenchmarks", dependencies(["ConsoleApp", "ManagementModel", "Monitor", "PanelKit", "Terminal"])),
 ]
 
 /// It runs the worlds of the tests, and needs the flags of `Tests/Tools/simulate`.

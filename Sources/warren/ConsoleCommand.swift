@@ -7,6 +7,7 @@ import WarrenManagementClient
 import WarrenManagementModel
 import WarrenMessages
 import WarrenMonitor
+import WarrenPanelKit
 import WarrenRemote
 import WarrenTerminal
 

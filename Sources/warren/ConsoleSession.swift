@@ -4,6 +4,7 @@ import WarrenConsoleApp
 import WarrenDrills
 import WarrenManagementModel
 import WarrenPOSIX
+import WarrenPanelKit
 import WarrenRecording
 import WarrenTerminal
 

@@ -11,6 +11,7 @@ import WarrenLoad
 import WarrenLocalCluster
 import WarrenManagementModel
 import WarrenMonitor
+import WarrenPanelKit
 import WarrenTerminal
 
 /// `warren demo`: the console on a throw-away broker with traffic.

@@ -2,6 +2,7 @@ import Foundation
 import WarrenConfig
 import WarrenConsoleApp
 import WarrenManagementModel
+import WarrenPanelKit
 import WarrenRemote
 
 /// The contexts of the configuration, as a console uses them beside the broker that it starts on.

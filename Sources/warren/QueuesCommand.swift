@@ -4,7 +4,11 @@ import WarrenBasics
 import WarrenChanges
 import WarrenConfig
 import WarrenConsoleApp
+import WarrenConsoleKit
 import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
+import WarrenQueuePanels
 import WarrenRemote
 
 /// `warren queues`: the everyday keys of the console, for scripts.

@@ -3,7 +3,10 @@ import WarrenConfig
 import WarrenConsoleApp
 import WarrenDrills
 import WarrenManagementClient
+import WarrenManagementModel
 import WarrenMessages
+import WarrenMonitor
+import WarrenPanelKit
 import WarrenRemote
 
 extension RemoteTarget {

@@ -5,6 +5,8 @@ import WarrenConfig
 import WarrenConsoleApp
 import WarrenManagementClient
 import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
 import WarrenRemote
 import WarrenTerminal
 

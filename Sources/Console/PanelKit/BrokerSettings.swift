@@ -1,4 +1,5 @@
 package import WarrenChanges
+package import WarrenManagementModel
 
 /// The settings from the command line and the configuration that panels need to know about a broker.
 package struct BrokerSettings: Sendable {

@@ -1,4 +1,6 @@
 package import WarrenConfig
+package import WarrenConsoleKit
+package import WarrenManagementModel
 import WarrenPattern
 
 /// How the console names a broker that it can switch to.

@@ -1,3 +1,6 @@
+package import WarrenBasics
+import WarrenManagementModel
+
 extension Figures {
     /// A rate with its unit; "–" if it is not provided.
     package static func perSecond(_ value: Double?) -> String { rate(value) + (value == nil ? "" : "/s") }

@@ -1,3 +1,7 @@
+package import WarrenConsoleKit
+package import WarrenManagementModel
+package import WarrenMonitor
+
 /// A panel that is a table of objects. The console keeps the selection, the filter and the order, and draws it.
 package protocol ListPanel: DetailPanel {
     static var listing: Listing { get }

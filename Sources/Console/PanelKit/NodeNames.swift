@@ -1,3 +1,7 @@
+import WarrenDiagnosis
+import WarrenMonitor
+import WarrenTerminal
+
 /// Gives the nodes in a text their short names where the full ones do not fit.
 package struct NodeNames: Hashable, Sendable {
     private let short: ShortNames

@@ -1,3 +1,9 @@
+package import WarrenConsoleKit
+package import WarrenDiagnosis
+package import WarrenManagementModel
+package import WarrenMonitor
+package import WarrenTerminal
+
 /// A panel: what it polls, which actions it offers and how it draws. Only ``title`` and ``draw(_:_:)`` have no default. Most
 /// panels are a ``ListPanel``.
 ///

@@ -1,5 +1,9 @@
 import WarrenChanges
+package import WarrenConsoleKit
+package import WarrenManagementModel
+package import WarrenMonitor
 package import WarrenReports
+package import WarrenTerminal
 
 /// A panel's read-only view of the console. To change something, the panel returns a ``PanelEffect``.
 package protocol PanelContext: Sendable {

@@ -1,4 +1,7 @@
 package import WarrenConfig
+package import WarrenConsoleKit
+package import WarrenDiagnosis
+package import WarrenMonitor
 
 /// What a panel asks of the console. The console carries out effects in their order.
 package enum PanelEffect: Sendable {

@@ -1,3 +1,5 @@
+import WarrenManagementModel
+
 /// Names a panel. The raw value is the word for it in commands, key files and snapshots. The cases are in the order of the tabs.
 package enum PanelID: String, CaseIterable, Sendable {
     case overview, queues, exchanges, connections, channels, nodes, failover, policies, consumers

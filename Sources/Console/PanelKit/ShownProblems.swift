@@ -1,3 +1,6 @@
+package import WarrenConsoleKit
+package import WarrenDiagnosis
+import WarrenManagementModel
 import WarrenReports
 
 /// The verdict that the screen shows, with the problems of each row.

@@ -1,3 +1,6 @@
+package import WarrenManagementModel
+package import WarrenMonitor
+
 /// What `warren snapshot --format json` prints: what the panel shows, in the field names of RabbitMQ's HTTP API.
 package struct SnapshotDocument: Encodable {
     /// A part of any type.

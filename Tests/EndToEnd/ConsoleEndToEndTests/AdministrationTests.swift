@@ -1,10 +1,12 @@
-import WarrenManagementModel
-import WarrenTerminal
 import Foundation
 import Testing
 import WarrenAMQPClient
+import WarrenConsoleKit
 import WarrenManagementClient
+import WarrenManagementModel
 import WarrenMessages
+import WarrenPanelKit
+import WarrenTerminal
 import WarrenTestSupport
 
 @testable import WarrenAdminPanels

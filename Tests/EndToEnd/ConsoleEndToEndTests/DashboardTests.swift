@@ -1,8 +1,11 @@
-import WarrenConsoleKit
-import WarrenBasics
-import WarrenTerminal
 import Testing
+import WarrenBasics
+import WarrenConsoleKit
 import WarrenManagementClient
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
+import WarrenTerminal
 import WarrenTestSupport
 
 @testable import WarrenConsoleApp

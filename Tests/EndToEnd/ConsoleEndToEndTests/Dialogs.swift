@@ -1,5 +1,6 @@
-import WarrenDiagnosis
 import Foundation
+import WarrenConsoleKit
+import WarrenDiagnosis
 import WarrenTestSupport
 
 @testable import WarrenConsoleApp

@@ -1,13 +1,15 @@
-import WarrenPanelKit
-import WarrenTerminal
 import Foundation
 import Testing
 import WarrenAMQP
 import WarrenAMQPClient
+import WarrenConsoleKit
 import WarrenManagementClient
 import WarrenManagementModel
 import WarrenMessages
 import WarrenMessagesModel
+import WarrenMonitor
+import WarrenPanelKit
+import WarrenTerminal
 import WarrenTestSupport
 
 @testable import WarrenAdminPanels

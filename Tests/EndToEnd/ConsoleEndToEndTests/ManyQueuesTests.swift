@@ -1,8 +1,11 @@
-import WarrenPanelKit
-import WarrenTerminal
 import Testing
 import WarrenAMQPClient
+import WarrenManagementModel
 import WarrenMessages
+import WarrenMonitor
+import WarrenPanelKit
+import WarrenQueuePanels
+import WarrenTerminal
 import WarrenTestSupport
 
 @testable import WarrenConsoleApp

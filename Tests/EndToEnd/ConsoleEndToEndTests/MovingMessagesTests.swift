@@ -9,7 +9,7 @@ import WarrenMessagesModel
 import WarrenTestSupport
 
 /// Moves messages by keystroke between the queues of a RabbitMQ 4.3 cluster while the console is killed repeatedly, and
-/// compares the arrived messages octet by octet.
+/// compares the arrived messages byte by byte.
 @Suite("moving messages on a RabbitMQ 4.3 cluster", .integration, .ownThread, .serialized)
 struct MovingMessagesTests {
     /// `WARREN_MOVED_MESSAGES=100000 WARREN_MOVE_KILLS=10` is the long run.

@@ -1,8 +1,12 @@
 import Testing
 import WarrenAMQPClient
+import WarrenClientPanels
+import WarrenConsoleKit
+import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenMessages
 import WarrenMessagesModel
+import WarrenMonitor
 import WarrenPanelKit
 import WarrenTerminal
 import WarrenTestSupport

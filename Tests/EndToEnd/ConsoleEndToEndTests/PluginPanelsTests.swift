@@ -1,9 +1,10 @@
+import Foundation
+import Testing
+import WarrenConsoleKit
+import WarrenManagementClient
 import WarrenManagementModel
 import WarrenPanelKit
 import WarrenTerminal
-import Foundation
-import Testing
-import WarrenManagementClient
 import WarrenTestSupport
 
 @testable import WarrenConsoleApp

@@ -1,5 +1,8 @@
 import Testing
 import WarrenManagementClient
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenTerminal
 import WarrenTestSupport
 
 @testable import WarrenConsoleApp

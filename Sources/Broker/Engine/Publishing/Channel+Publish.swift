@@ -206,7 +206,7 @@ extension Channel {
         }
         guard assembly?.append(payload, in: node) == true else {
             throw ProtocolException(
-                .unexpectedFrame, "content body is longer than the \(assembly?.bodyBytes ?? 0) octets announced")
+                .unexpectedFrame, "content body is longer than the \(assembly?.bodyBytes ?? 0) bytes announced")
         }
         completeIfWhole()
     }

@@ -36,7 +36,7 @@ extension Channel {
                 throw ProtocolException(
                     .preconditionFailed,
                     "transaction for quorum queue '\(queue.name)' in vhost '\(queue.virtualHost.name)' is larger than "
-                        + "\(Limits.quorumTransactionBytes) octets")
+                        + "\(Limits.quorumTransactionBytes) bytes")
             }
         }
         guard manifestBytes <= Limits.manifestBytes else {

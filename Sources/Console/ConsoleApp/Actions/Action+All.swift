@@ -1,3 +1,6 @@
+import WarrenBasics
+import WarrenPanelKit
+
 extension Action {
     /// Every action, without duplicates.
     static let all: [Action] = {

@@ -1,5 +1,9 @@
+import WarrenConsoleKit
+import WarrenMonitor
+import WarrenPanelKit
 import WarrenRecording
 import WarrenReports
+import WarrenTerminal
 
 extension ConsoleState {
     /// Carries out an action that has no code of its own.

@@ -1,3 +1,6 @@
+import WarrenBasics
+import WarrenPanelKit
+
 /// Where an action applies. A key may mean something else in another place.
 enum KeyScope: Hashable, Sendable {
     case panel(PanelID)

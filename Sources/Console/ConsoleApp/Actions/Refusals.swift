@@ -1,3 +1,5 @@
+package import WarrenPanelKit
+import WarrenQueuePanels
 import WarrenRecording
 
 extension ConsoleState {

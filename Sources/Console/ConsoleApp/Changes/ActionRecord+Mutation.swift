@@ -1,6 +1,7 @@
 import Foundation
 import WarrenChanges
 import WarrenMessagesModel
+import WarrenPanelKit
 
 extension ActionRecord {
     /// The record of a change about to be sent.

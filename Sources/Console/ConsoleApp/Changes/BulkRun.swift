@@ -1,5 +1,8 @@
 import WarrenChanges
+import WarrenConsoleKit
+import WarrenManagementModel
 import WarrenMessagesModel
+import WarrenPanelKit
 
 /// Several changes that are sent one after the other.
 struct BulkRun: Sendable {

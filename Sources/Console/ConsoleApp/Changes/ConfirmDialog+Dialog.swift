@@ -1,3 +1,10 @@
+import WarrenBasics
+package import WarrenConsoleKit
+import WarrenManagementModel
+package import WarrenMonitor
+package import WarrenPanelKit
+import WarrenTerminal
+
 extension ConfirmDialog: ConsoleDialog {
     package var hints: [KeyHint] {
         var hints: [KeyHint] = [("esc", "cancel"), ("tab", "next"), ("enter", "choose")]

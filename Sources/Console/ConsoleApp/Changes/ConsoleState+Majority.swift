@@ -1,4 +1,12 @@
+import WarrenAdminPanels
+import WarrenClientPanels
+import WarrenClusterPanels
+import WarrenDiagnosis
 import WarrenDrillModel
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
+import WarrenQueuePanels
 
 /// Without a majority, RabbitMQ reports a change as failed but applies it when the nodes return. The console therefore
 /// does not send such changes.

@@ -1,4 +1,8 @@
+import WarrenBasics
 import WarrenChanges
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenPanelKit
 
 /// What the change of the open form would do, read from the broker while the user fills the form in.
 struct FormPreview: Sendable {

@@ -1,5 +1,10 @@
+import WarrenBasics
 import WarrenChanges
+import WarrenConsoleKit
+import WarrenManagementModel
 import WarrenMessagesModel
+import WarrenPanelKit
+import WarrenTerminal
 
 extension StatusMessage {
     /// The message for moves whose process was killed before they finished.

@@ -1,4 +1,9 @@
+import WarrenBasics
 import WarrenChanges
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
 
 /// A change that was sent but not answered. RabbitMQ applies such a change when its majority returns, however late that
 /// is, so the console shows it until the broker's state reveals the result.

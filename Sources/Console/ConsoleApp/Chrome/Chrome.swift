@@ -1,3 +1,7 @@
+import WarrenConsoleKit
+import WarrenPanelKit
+import WarrenTerminal
+
 /// Draws the parts around every panel: header, tabs, status message, footer.
 enum Chrome {
     static func draw(_ state: ConsoleState, _ canvas: inout Canvas) {

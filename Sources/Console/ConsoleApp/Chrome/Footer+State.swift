@@ -1,3 +1,6 @@
+import WarrenConsoleKit
+import WarrenPanelKit
+
 extension Footer {
     /// The keys that matter now: those of the dialog, or else the possible actions by their rank.
     init(_ state: ConsoleState, width: Int) {

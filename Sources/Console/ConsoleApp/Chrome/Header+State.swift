@@ -1,6 +1,14 @@
+import WarrenBasics
+import WarrenClusterPanels
 import WarrenConfig
+import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
 import WarrenRecording
 import WarrenReports
+import WarrenTerminal
 
 extension Header {
     /// What a narrow screen leaves out or shortens.

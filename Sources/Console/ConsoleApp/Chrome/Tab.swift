@@ -1,3 +1,7 @@
+import WarrenConsoleKit
+import WarrenPanelKit
+import WarrenTerminal
+
 /// A tab in the second line: a key and a title.
 struct Tab {
     /// What a click on it does.

@@ -1,3 +1,5 @@
+import WarrenManagementModel
+import WarrenPanelKit
 import WarrenReports
 
 /// A command that was typed after `:`.

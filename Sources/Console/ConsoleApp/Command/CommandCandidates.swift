@@ -1,3 +1,7 @@
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenPanelKit
+
 /// The names an argument can be completed from. Endpoints are not included: to unlock one, the user must type its name.
 struct CommandCandidates: CommandCompleting {
     var vhosts: [String] = []

@@ -1,3 +1,7 @@
+package import WarrenConsoleKit
+import WarrenPanelKit
+import WarrenTerminal
+
 /// The command line covers the footer, and its completions are shown above it.
 extension CommandPrompt: ConsoleDialog {
     package var hints: [KeyHint] { [] }

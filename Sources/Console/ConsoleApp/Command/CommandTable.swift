@@ -1,3 +1,6 @@
+import WarrenBasics
+import WarrenPanelKit
+
 /// All commands: the actions by their names, and the commands that need an argument.
 enum CommandTable {
     enum Argument: Hashable, Sendable {

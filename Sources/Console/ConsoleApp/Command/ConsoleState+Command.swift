@@ -1,4 +1,11 @@
+import WarrenBasics
+import WarrenClusterPanels
 import WarrenConfig
+import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
 
 extension ConsoleState {
     /// The names from which commands can be completed.

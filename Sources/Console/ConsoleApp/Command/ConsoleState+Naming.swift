@@ -1,3 +1,10 @@
+import WarrenBasics
+import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
+
 /// Objects as commands name them: `:purge orders.eu`.
 extension ConsoleState {
     /// The loaded objects of a panel.

@@ -1,3 +1,5 @@
+import WarrenManagementModel
+
 /// Faults as they are typed: "crash warren2", "cut warren1 warren2".
 extension Fault {
     /// The verbs that take two nodes.

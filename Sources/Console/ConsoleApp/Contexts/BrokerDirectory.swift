@@ -1,4 +1,7 @@
 package import WarrenConfig
+package import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
 
 /// The brokers that a console can switch to, by the names of their contexts. A broker is opened at its first use, which
 /// may run a password command, and is kept from then on.

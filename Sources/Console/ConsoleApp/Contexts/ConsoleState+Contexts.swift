@@ -1,6 +1,13 @@
+import WarrenAdminPanels
 import WarrenChanges
+import WarrenClusterPanels
 import WarrenConfig
+import WarrenConsoleKit
 import WarrenDrillModel
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
+import WarrenTerminal
 
 /// What the state on the screen must know of the other open brokers. Each of those has a state of its own.
 struct OtherBrokers: Hashable, Sendable {

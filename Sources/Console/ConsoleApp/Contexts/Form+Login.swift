@@ -1,5 +1,9 @@
 import Foundation
 import WarrenConfig
+import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenPanelKit
+import WarrenTerminal
 
 extension Form {
     /// Asks for the login of a context, and opens the context with it.

@@ -1,5 +1,10 @@
+import WarrenBasics
 import WarrenChanges
 import WarrenConfig
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenPanelKit
+import WarrenTerminal
 
 extension ConsoleEvent {
     init(_ event: Tunnel.Event) {

@@ -1,4 +1,12 @@
+import WarrenAdminPanels
+import WarrenBasics
+import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
 import WarrenReports
+package import WarrenTerminal
 
 extension Snapshot {
     /// Asks all contexts at the same time, and draws the list of contexts at a size. A context that fails has a line

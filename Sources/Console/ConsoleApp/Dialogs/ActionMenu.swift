@@ -1,3 +1,9 @@
+import WarrenClusterPanels
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenPanelKit
+import WarrenTerminal
+
 /// A menu of actions with their keys, for users who do not know the keys yet.
 struct ActionMenu: ConsoleDialog {
     private static let linesPerPage = 10

@@ -1,4 +1,7 @@
 import WarrenChanges
+import WarrenConsoleKit
+import WarrenPanelKit
+import WarrenTerminal
 
 /// Lets the user choose and order the columns of the open list. Each change applies at once.
 struct ColumnMenu: ConsoleDialog {

@@ -1,3 +1,8 @@
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenPanelKit
+import WarrenTerminal
+
 /// A dialog of the console itself. Setting ``ConsoleState/dialog`` opens it.
 protocol ConsoleDialog: Dialog {
     /// Handles a key. The dialog stores its next value in the state, or closes itself.

@@ -1,3 +1,7 @@
+import WarrenConsoleKit
+import WarrenPanelKit
+package import WarrenTerminal
+
 /// The filter of the open list while it is typed, in the list's border.
 struct FilterPrompt: ConsoleDialog {
     var field: TextField

@@ -1,3 +1,8 @@
+import WarrenBasics
+import WarrenConsoleKit
+import WarrenPanelKit
+import WarrenTerminal
+
 /// The help: the keys of this place first, then the common ones, and what the columns mean. `/` searches it.
 struct HelpScreen: ConsoleDialog {
     enum Line: Hashable {

@@ -1,4 +1,6 @@
 package import WarrenConfig
+import WarrenPanelKit
+import WarrenTerminal
 import Yams
 
 /// Reads the user's keys from YAML: the name of an action, and its key or keys, which replace the standard ones. An

@@ -1,5 +1,8 @@
 import Foundation
 import WarrenConfig
+import WarrenConsoleKit
+package import WarrenPanelKit
+import WarrenTerminal
 
 /// The keys of the actions: the user's own, or else the standard ones.
 package struct KeyMap: Sendable {

@@ -1,6 +1,8 @@
 package import WarrenConfig
 package import WarrenDrillModel
+package import WarrenManagementModel
 package import WarrenMessagesModel
+package import WarrenMonitor
 
 /// Everything that belongs to one broker: how the console reaches it, and what the console may do there.
 package struct ConsoleBroker: Sendable {

@@ -1,6 +1,10 @@
 import WarrenChanges
 import WarrenDrillModel
+import WarrenManagementModel
 import WarrenMessagesModel
+import WarrenMonitor
+import WarrenPanelKit
+import WarrenTerminal
 
 /// Something that happened to the console.
 indirect enum ConsoleEvent: Sendable {

@@ -1,7 +1,13 @@
 import Foundation
 import WarrenChanges
 import WarrenConfig
+import WarrenConsoleKit
+import WarrenManagementModel
 import WarrenMessagesModel
+import WarrenMonitor
+import WarrenPanelKit
+import WarrenQueuePanels
+import WarrenTerminal
 
 /// One run of the console: waits for input and answers, passes them to the states, and draws one of these.
 ///

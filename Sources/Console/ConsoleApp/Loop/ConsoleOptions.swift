@@ -1,5 +1,6 @@
 package import WarrenChanges
 package import WarrenDrillModel
+package import WarrenPanelKit
 package import WarrenRecording
 
 /// What the console's runner needs besides its brokers.

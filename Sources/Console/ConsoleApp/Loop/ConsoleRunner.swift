@@ -1,9 +1,15 @@
 import Foundation
 import WarrenChanges
+import WarrenClusterPanels
 import WarrenConfig
+import WarrenConsoleKit
 import WarrenDrillModel
+import WarrenManagementModel
 import WarrenMessagesModel
+import WarrenMonitor
+import WarrenPanelKit
 import WarrenRecording
+package import WarrenTerminal
 
 /// Runs the console on a terminal: the only part with side effects.
 ///

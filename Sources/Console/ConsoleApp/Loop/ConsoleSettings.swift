@@ -1,5 +1,8 @@
 import WarrenChanges
 package import WarrenConfig
+package import WarrenManagementModel
+package import WarrenMonitor
+package import WarrenPanelKit
 
 /// What a console starts with.
 @dynamicMemberLookup

@@ -1,6 +1,12 @@
 import WarrenChanges
+package import WarrenConsoleKit
+package import WarrenManagementModel
+package import WarrenMonitor
+import WarrenOverviewPanels
+package import WarrenPanelKit
 import WarrenRecording
 package import WarrenReports
+package import WarrenTerminal
 
 /// The whole state of the console at one moment. A pure value: ``update(_:at:)`` changes it, ``render(_:)`` draws it.
 package struct ConsoleState: PanelContext {

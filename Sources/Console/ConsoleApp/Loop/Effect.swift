@@ -1,4 +1,7 @@
 import WarrenConfig
+import WarrenConsoleKit
+import WarrenMonitor
+import WarrenPanelKit
 
 /// Something that the pure part of the console requests and the runner does.
 indirect enum Effect: Hashable, Sendable {

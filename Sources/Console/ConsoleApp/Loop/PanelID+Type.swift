@@ -1,3 +1,13 @@
+import WarrenAdminPanels
+import WarrenBasics
+import WarrenClientPanels
+import WarrenClusterPanels
+import WarrenMonitor
+import WarrenOverviewPanels
+import WarrenPanelKit
+import WarrenQueuePanels
+import WarrenTerminal
+
 extension PanelID {
     var type: any Panel.Type {
         switch self {

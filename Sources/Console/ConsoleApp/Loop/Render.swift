@@ -1,3 +1,7 @@
+import WarrenConsoleKit
+import WarrenPanelKit
+package import WarrenTerminal
+
 extension ConsoleState {
     /// Draws this state at a size. Pure: the same state gives the same frame.
     package func render(_ size: Size) -> Frame {

@@ -1,5 +1,12 @@
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenOverviewPanels
+import WarrenPanelKit
 import WarrenPattern
+import WarrenQueuePanels
 import WarrenRecording
+import WarrenTerminal
 
 /// Tells the monitor what the screen shows, so that it requests no more than that.
 struct ScreenFollower: Sendable {

@@ -1,5 +1,12 @@
 import WarrenChanges
 import WarrenConfig
+import WarrenConsoleKit
+import WarrenDiagnosis
+package import WarrenManagementModel
+package import WarrenMonitor
+package import WarrenPanelKit
+import WarrenQueuePanels
+package import WarrenTerminal
 
 /// The state of a broker and the text of a panel, taken once and without a terminal: what `warren snapshot` prints.
 package struct Snapshot: Sendable {

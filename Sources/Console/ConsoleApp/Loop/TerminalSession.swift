@@ -1,5 +1,8 @@
 import Foundation
 import WarrenConfig
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenTerminal
 
 /// Carries out the effects that need no broker: those on the terminal, the clipboard and the working directory.
 struct TerminalSession {

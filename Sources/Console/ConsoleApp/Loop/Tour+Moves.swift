@@ -1,4 +1,12 @@
+import WarrenClientPanels
+import WarrenClusterPanels
+import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenManagementModel
 import WarrenMessagesModel
+import WarrenMonitor
+import WarrenPanelKit
+import WarrenQueuePanels
 import WarrenRecording
 
 /// Guides the user to the goal of a step, from any panel and any dialog.

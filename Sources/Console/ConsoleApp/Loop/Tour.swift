@@ -1,5 +1,10 @@
 import WarrenChanges
+import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenManagementModel
 import WarrenMessagesModel
+import WarrenMonitor
+import WarrenPanelKit
 
 /// The guided tour of the demo: one line that names a goal and the next key.
 ///

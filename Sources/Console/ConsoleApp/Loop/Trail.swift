@@ -1,3 +1,5 @@
+import WarrenPanelKit
+
 /// The panels through which the user has come to the open one.
 struct Trail: Sendable {
     /// The panel that was open before this one.

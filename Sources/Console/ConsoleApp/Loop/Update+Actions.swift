@@ -1,4 +1,10 @@
+import WarrenBasics
+import WarrenConsoleKit
 import WarrenDrillModel
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
+import WarrenQueuePanels
 
 extension ConsoleState {
     /// The refresh intervals to choose from.

@@ -1,3 +1,6 @@
+import WarrenPanelKit
+import WarrenQueuePanels
+
 extension ConsoleState {
     /// The work of all panels, the most important first.
     var activities: [Activity] {

@@ -1,4 +1,9 @@
 import WarrenChanges
+package import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenMonitor
+package import WarrenPanelKit
+import WarrenTerminal
 
 /// Sorting and filtering a list.
 extension ConsoleState {

@@ -1,4 +1,10 @@
+import WarrenBasics
 import WarrenChanges
+package import WarrenConsoleKit
+import WarrenMonitor
+package import WarrenPanelKit
+import WarrenQueuePanels
+import WarrenTerminal
 
 /// Several changes at once: those of all marked rows, and the steps of an undo.
 extension ConsoleState {

@@ -1,3 +1,7 @@
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenPanelKit
+
 /// Copying and exporting.
 extension ConsoleState {
     /// Copies the name of the selected object to the terminal's clipboard.

@@ -1,4 +1,8 @@
 import WarrenChanges
+import WarrenConsoleKit
+import WarrenManagementModel
+package import WarrenPanelKit
+import WarrenTerminal
 
 extension ConsoleState {
     /// Opens a form. If the broker refused the form's last change after the user had closed it, the fields show that

@@ -1,3 +1,9 @@
+package import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
+import WarrenQueuePanels
 import WarrenRecording
 import WarrenReports
 

@@ -1,3 +1,7 @@
+import WarrenConsoleKit
+import WarrenPanelKit
+import WarrenTerminal
+
 extension ConsoleState {
     /// Handles a key: in the open dialog, else by its action.
     mutating func press(_ key: Key) -> [Effect] {

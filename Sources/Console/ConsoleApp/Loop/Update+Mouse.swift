@@ -1,3 +1,7 @@
+import WarrenConsoleKit
+import WarrenPanelKit
+import WarrenTerminal
+
 extension ConsoleState {
     /// Handles the mouse: the wheel moves, a click selects a row, opens a tab, sorts by a column or presses a key of the
     /// footer. Dialogs ignore every other click, so that an accidental one cannot confirm anything.

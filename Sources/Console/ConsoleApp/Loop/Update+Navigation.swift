@@ -1,3 +1,6 @@
+import WarrenConsoleKit
+import WarrenPanelKit
+
 /// Moving, opening, going back.
 extension ConsoleState {
     /// The lines of the open detail in which the keys move.

@@ -1,4 +1,8 @@
+import WarrenAdminPanels
 import WarrenChanges
+import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenPanelKit
 
 /// The only way in which a panel changes the console.
 extension ConsoleState {

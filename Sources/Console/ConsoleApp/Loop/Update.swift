@@ -1,8 +1,15 @@
 import WarrenChanges
 import WarrenConfig
+import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenManagementModel
 import WarrenMessagesModel
+import WarrenMonitor
+import WarrenPanelKit
+import WarrenQueuePanels
 import WarrenRecording
 import WarrenReports
+import WarrenTerminal
 
 extension ConsoleState {
     /// How long the selection must rest before its detail is requested, so that moving through the list of a remote

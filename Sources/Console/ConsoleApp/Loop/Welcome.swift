@@ -1,3 +1,7 @@
+import WarrenConsoleKit
+import WarrenPanelKit
+import WarrenQueuePanels
+
 /// The message that a console with an empty embedded broker shows until the first key: the addresses, the login and the
 /// next step.
 package struct Welcome: Sendable {

@@ -1,4 +1,7 @@
+import WarrenBasics
 import WarrenChanges
+import WarrenConsoleKit
+import WarrenPanelKit
 
 extension ConsoleState {
     /// The indices of the columns that the user has chosen, with the column of the names; nil without a choice.

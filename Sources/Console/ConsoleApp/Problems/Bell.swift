@@ -1,4 +1,11 @@
+import WarrenAdminPanels
+import WarrenClusterPanels
 import WarrenConfig
+import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
 import WarrenReports
 
 /// Decides when to notify the user of problems. The diagnosis decides when problems begin and end.

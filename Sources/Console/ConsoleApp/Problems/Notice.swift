@@ -1,4 +1,7 @@
+import WarrenBasics
 import WarrenConfig
+import WarrenDiagnosis
+import WarrenManagementModel
 import WarrenReports
 
 /// Problems that have appeared together, as the user's command gets them. Its texts contain no control characters.

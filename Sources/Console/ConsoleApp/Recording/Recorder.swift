@@ -1,5 +1,9 @@
 import Foundation
 import WarrenChanges
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenOverviewPanels
+import WarrenPanelKit
 import WarrenRecording
 import WarrenReports
 

@@ -1,5 +1,9 @@
+import WarrenConsoleKit
+import WarrenMonitor
+import WarrenPanelKit
 import WarrenRecording
 import WarrenReports
+package import WarrenTerminal
 
 /// The position and speed of a replay.
 struct Playback: Sendable {

@@ -1,4 +1,5 @@
 import WarrenConfig
+import WarrenConsoleKit
 import Yams
 
 /// Reads a theme from YAML:

@@ -1,5 +1,6 @@
 import Foundation
 package import WarrenConfig
+package import WarrenConsoleKit
 
 /// The available themes: the built-in ones, and the user's own in `$XDG_CONFIG_HOME/warren/themes/*.yaml`.
 package struct ThemeLibrary: Sendable {

@@ -1,4 +1,11 @@
 package import WarrenChanges
+import WarrenClusterPanels
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
+import WarrenQueuePanels
+import WarrenTerminal
 
 /// What the demo does without a terminal: it shows the diagnosis, declares and purges a queue, crashes a node and restarts it.
 ///

@@ -1,6 +1,12 @@
 package import WarrenChanges
+import WarrenConsoleKit
 import WarrenDrillModel
+package import WarrenManagementModel
 import WarrenMessagesModel
+import WarrenMonitor
+import WarrenPanelKit
+package import WarrenQueuePanels
+import WarrenTerminal
 
 /// A console without a terminal, for `warren queues` and for the demo's story. Its changes follow the same path as
 /// those made with a key, with the same checks, side effects, safety copies and action log.

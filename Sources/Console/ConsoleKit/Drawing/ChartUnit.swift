@@ -1,3 +1,5 @@
+import WarrenBasics
+
 /// What a chart measures. It decides how the newest value and the scale are written.
 package enum ChartUnit {
     case count, perSecond, bytes, bytesPerSecond

@@ -1,3 +1,4 @@
+import WarrenBasics
 import WarrenPattern
 
 /// Reads the terms of a filter.

@@ -1,3 +1,5 @@
+import WarrenBasics
+
 /// Everything about one column of a list. The table, the sort order, the filter, the help and the export read it.
 ///
 /// ```swift

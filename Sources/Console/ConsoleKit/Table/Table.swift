@@ -1,3 +1,4 @@
+import WarrenBasics
 package import WarrenTerminal
 
 /// Draws items in columns, into any rectangle. Any choice and order of columns makes a table.

@@ -1,3 +1,5 @@
+package import WarrenTerminal
+
 /// Something the user can do with a key or a command: its keys, texts, conditions and code. The footer, the help, the
 /// menu and the commands are derived from the actions.
 ///

@@ -1,3 +1,5 @@
+import WarrenTerminal
+
 /// Actions that control the console itself.
 extension Action {
     /// These come last in the help.

@@ -1,3 +1,5 @@
+import WarrenTerminal
+
 /// Actions that move the selection and arrange a list.
 extension Action {
     /// These come first in the help. The actions for marking rows are not included, because a panel that supports marks

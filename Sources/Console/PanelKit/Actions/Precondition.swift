@@ -1,3 +1,5 @@
+package import WarrenManagementModel
+import WarrenMonitor
 import WarrenRecording
 
 /// A condition for an action. The footer, the menu, the help, the command line and the key all show the same reason.

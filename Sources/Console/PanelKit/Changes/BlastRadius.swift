@@ -1,4 +1,6 @@
+import WarrenBasics
 package import WarrenChanges
+package import WarrenConsoleKit
 
 /// What a change would affect, read from the broker shortly before the user confirms it.
 package struct BlastRadius: Sendable {

@@ -1,6 +1,8 @@
 package import WarrenChanges
 package import WarrenDrillModel
+package import WarrenManagementModel
 package import WarrenMessagesModel
+package import WarrenMonitor
 
 /// What a mutation or a request can use on one broker.
 package struct BrokerServices: Sendable {

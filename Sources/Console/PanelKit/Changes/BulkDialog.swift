@@ -1,5 +1,10 @@
+import WarrenBasics
 import WarrenChanges
+package import WarrenConsoleKit
+import WarrenManagementModel
 import WarrenMessagesModel
+import WarrenMonitor
+package import WarrenTerminal
 
 /// The confirmation of several changes at once. It shows their combined effect, using the numbers from the list.
 package struct BulkDialog: Sendable {

@@ -1,4 +1,8 @@
 import WarrenChanges
+import WarrenConsoleKit
+package import WarrenManagementModel
+import WarrenMonitor
+package import WarrenTerminal
 
 /// The dialog that confirms a change.
 ///

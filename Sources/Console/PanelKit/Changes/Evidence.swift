@@ -1,4 +1,6 @@
 import WarrenChanges
+import WarrenDiagnosis
+package import WarrenManagementModel
 
 /// The state of the broker that shows that a change was carried out.
 package enum Evidence: Sendable {

@@ -1,4 +1,9 @@
+import WarrenBasics
 package import WarrenChanges
+package import WarrenConsoleKit
+import WarrenDiagnosis
+package import WarrenManagementModel
+import WarrenMonitor
 
 // What the panels of users, permissions, vhosts, parameters and definitions share.
 

@@ -1,6 +1,8 @@
 package import WarrenChanges
 import WarrenDrillModel
+package import WarrenManagementModel
 import WarrenMessagesModel
+package import WarrenMonitor
 
 /// One change to the broker: its description, its target, what it affects, how it is performed and how it is undone.
 ///

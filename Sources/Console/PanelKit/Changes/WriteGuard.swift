@@ -1,3 +1,4 @@
+import WarrenBasics
 package import WarrenConfig
 
 /// Decides whether changes to the broker are allowed at all, before any confirmation.

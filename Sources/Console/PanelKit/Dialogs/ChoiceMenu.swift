@@ -1,3 +1,6 @@
+package import WarrenConsoleKit
+package import WarrenTerminal
+
 /// A short menu from which the user chooses one line.
 package struct ChoiceMenu: PanelDialog {
     package let title: String

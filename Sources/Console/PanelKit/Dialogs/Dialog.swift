@@ -1,3 +1,7 @@
+package import WarrenConsoleKit
+package import WarrenMonitor
+package import WarrenTerminal
+
 /// Something that is drawn on top of the panel and receives the keys.
 package protocol Dialog: Sendable {
     /// The keys that it understands, for the footer.

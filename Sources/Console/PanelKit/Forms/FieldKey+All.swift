@@ -1,3 +1,5 @@
+package import WarrenConsoleKit
+
 /// The fields of all forms, with their labels.
 extension FieldKey {
     package static let address = Self("address")

@@ -1,4 +1,7 @@
 import Foundation
+package import WarrenConsoleKit
+import WarrenDiagnosis
+package import WarrenManagementModel
 
 extension Form {
     /// Reads `name=value` pairs with spaces between them.

@@ -1,3 +1,7 @@
+package import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenMonitor
 import WarrenPattern
 
 /// What follows a filled form.

@@ -1,3 +1,7 @@
+package import WarrenConsoleKit
+package import WarrenMonitor
+package import WarrenTerminal
+
 extension Form {
     /// One line of a form.
     package struct Field: FormField {

@@ -1,3 +1,9 @@
+import WarrenBasics
+package import WarrenConsoleKit
+import WarrenDiagnosis
+package import WarrenMonitor
+import WarrenTerminal
+
 extension Form {
     /// How many lines of a long text are shown at a time.
     private static let maxFieldLines = 6

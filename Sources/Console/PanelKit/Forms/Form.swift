@@ -1,3 +1,8 @@
+package import WarrenConsoleKit
+import WarrenDiagnosis
+package import WarrenMonitor
+package import WarrenTerminal
+
 /// A form: text fields, choices and switches, one below the other.
 ///
 /// A filled form gives a ``FormSequel``. Its fields complete names from the lists of the monitor.

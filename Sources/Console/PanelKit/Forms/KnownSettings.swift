@@ -1,3 +1,6 @@
+import WarrenBasics
+package import WarrenManagementModel
+
 /// The arguments or policy keys that a form completes and checks before it sends them. Other names are sent as they are
 /// typed, because plugins and other brokers have their own.
 ///

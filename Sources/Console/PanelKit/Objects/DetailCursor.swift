@@ -1,3 +1,5 @@
+import WarrenConsoleKit
+
 /// The selection in the lines of a detail. It follows the link of the selected line when lines move.
 package struct DetailCursor: Sendable {
     /// The first line shown, and the line that is selected.

@@ -1,3 +1,7 @@
+package import WarrenConsoleKit
+package import WarrenManagementModel
+package import WarrenMonitor
+
 /// Something by which a list can be sorted.
 package struct SortKey: Hashable, Sendable {
     /// Identifies it in the user's saved preferences. Unlike the title, it must never change.

@@ -1,3 +1,8 @@
+package import WarrenConsoleKit
+package import WarrenManagementModel
+package import WarrenMonitor
+package import WarrenTerminal
+
 /// The objects that a panel lists: where they are, and how they become rows. It hides their type from the list view.
 package final class Listing: Sendable {
     /// The columns that are shown, from the left.

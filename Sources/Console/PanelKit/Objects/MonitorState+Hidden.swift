@@ -1,3 +1,6 @@
+import WarrenManagementModel
+package import WarrenMonitor
+
 /// What the user's permissions hide: an empty list must not look as if there were no objects.
 extension MonitorState {
     /// The user to whose objects the broker limits its totals and its lists of connections and channels; nil if it

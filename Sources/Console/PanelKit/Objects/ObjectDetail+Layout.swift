@@ -1,3 +1,6 @@
+package import WarrenConsoleKit
+import WarrenTerminal
+
 extension ObjectDetail {
     /// The width of the labels before their values.
     package static let labelWidth = 22

@@ -1,3 +1,8 @@
+import WarrenBasics
+package import WarrenConsoleKit
+import WarrenDiagnosis
+package import WarrenManagementModel
+
 /// The details of one object, as lines under heads: everything the broker reports of it, and the objects that belong to
 /// it.
 package struct ObjectDetail: Sendable {

@@ -1,3 +1,6 @@
+package import WarrenConsoleKit
+package import WarrenTerminal
+
 /// Draws everything that is known of one object, a screen at a time, and its charts below.
 package enum ObjectDetailView {
     package static func draw(_ ref: ObjectRef, _ state: any PanelContext, _ canvas: inout Canvas) {

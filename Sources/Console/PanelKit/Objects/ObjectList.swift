@@ -1,3 +1,5 @@
+package import WarrenConsoleKit
+
 /// The state of a panel's list: its rows, the selection, the marks, the filter, the sort order and the open object.
 ///
 /// The selection is an identity, never a row number, because rows appear, disappear and move.

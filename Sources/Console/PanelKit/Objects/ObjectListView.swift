@@ -1,3 +1,8 @@
+package import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenMonitor
+package import WarrenTerminal
+
 /// Draws the list of a panel, or the object that is open in it. Touches only the rows on the screen.
 package enum ObjectListView {
     package static func draw(_ state: any PanelContext, _ canvas: inout Canvas) {

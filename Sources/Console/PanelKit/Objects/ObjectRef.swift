@@ -1,3 +1,5 @@
+package import WarrenManagementModel
+
 /// Identifies an object that a panel lists.
 package struct ObjectRef: Hashable, Sendable {
     /// The panel that lists it.

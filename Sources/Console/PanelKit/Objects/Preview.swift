@@ -1,3 +1,6 @@
+package import WarrenConsoleKit
+package import WarrenTerminal
+
 /// What a panel shows of the selected row under its list: a box with the row's sentence and its detail, then charts.
 package struct Preview {
     /// A box that is drawn beside the detail, or below it on a narrow screen.

@@ -1,3 +1,7 @@
+import WarrenBasics
+package import WarrenConsoleKit
+package import WarrenTerminal
+
 /// What a tall screen shows in the rows that a detail does not need: the object's charts, and tables of related objects.
 package struct RelatedObjects {
     /// Objects in a box, with the columns of their own panel.

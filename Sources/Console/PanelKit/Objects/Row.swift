@@ -1,3 +1,6 @@
+package import WarrenConsoleKit
+import WarrenManagementModel
+
 /// One row of a list: an item, from which the columns make the cells, and its explanation.
 package struct Row<Item: Sendable>: Sendable {
     package let ref: ObjectRef

@@ -1,3 +1,7 @@
+package import WarrenConsoleKit
+package import WarrenManagementModel
+package import WarrenTerminal
+
 /// Related figures of one broker object, which share a chart.
 package struct TimeChart {
     package struct Series {

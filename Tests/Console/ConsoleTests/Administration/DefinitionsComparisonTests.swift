@@ -1,6 +1,9 @@
-import WarrenManagementModel
 import Foundation
 import Testing
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenPanelKit
+import WarrenTerminal
 
 @testable import WarrenChanges
 @testable import WarrenConsoleApp

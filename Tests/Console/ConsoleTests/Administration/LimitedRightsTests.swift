@@ -1,7 +1,8 @@
-import WarrenManagementModel
-import WarrenClusterPanels
-import WarrenTerminal
 import Testing
+import WarrenClusterPanels
+import WarrenManagementModel
+import WarrenQueuePanels
+import WarrenTerminal
 
 @testable import WarrenConsoleApp
 @testable import WarrenDiagnosis

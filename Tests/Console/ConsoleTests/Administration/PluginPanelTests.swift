@@ -1,8 +1,9 @@
+import Testing
 import WarrenConsoleKit
 import WarrenManagementModel
 import WarrenPanelKit
+import WarrenQueuePanels
 import WarrenTerminal
-import Testing
 
 @testable import WarrenAdminPanels
 @testable import WarrenChanges

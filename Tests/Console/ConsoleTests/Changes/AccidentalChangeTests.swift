@@ -1,7 +1,9 @@
+import Testing
+import WarrenConsoleKit
 import WarrenManagementModel
+import WarrenMonitor
 import WarrenPanelKit
 import WarrenTerminal
-import Testing
 
 @testable import WarrenChanges
 @testable import WarrenConsoleApp

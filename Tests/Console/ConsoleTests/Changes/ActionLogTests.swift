@@ -1,7 +1,8 @@
-import WarrenManagementModel
-import WarrenPanelKit
 import Foundation
 import Testing
+import WarrenManagementModel
+import WarrenPanelKit
+import WarrenQueuePanels
 
 @testable import WarrenChanges
 @testable import WarrenConsoleApp

@@ -1,6 +1,8 @@
+import Testing
+import WarrenConsoleKit
 import WarrenManagementModel
 import WarrenPanelKit
-import Testing
+import WarrenTerminal
 
 @testable import WarrenAdminPanels
 @testable import WarrenConsoleApp

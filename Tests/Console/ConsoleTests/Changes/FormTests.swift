@@ -1,7 +1,10 @@
-import WarrenManagementModel
-import WarrenPanelKit
-import WarrenConsoleKit
 import Testing
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
+import WarrenQueuePanels
+import WarrenTerminal
 
 @testable import WarrenChanges
 @testable import WarrenConsoleApp

@@ -1,6 +1,8 @@
-import WarrenPanelKit
 import Testing
 import WarrenConfig
+import WarrenConsoleKit
+import WarrenPanelKit
+import WarrenTerminal
 
 @testable import WarrenConsoleApp
 @testable import WarrenQueuePanels

@@ -1,9 +1,11 @@
+import Testing
+import WarrenClientPanels
+import WarrenClusterPanels
 import WarrenConsoleKit
 import WarrenManagementModel
-import WarrenPanelKit
 import WarrenMonitor
+import WarrenPanelKit
 import WarrenTerminal
-import Testing
 
 @testable import WarrenConsoleApp
 @testable import WarrenQueuePanels

@@ -1,6 +1,9 @@
 import Testing
+import WarrenClientPanels
+import WarrenConsoleKit
 import WarrenManagementModel
 import WarrenPanelKit
+import WarrenTerminal
 
 @testable import WarrenAdminPanels
 @testable import WarrenChanges

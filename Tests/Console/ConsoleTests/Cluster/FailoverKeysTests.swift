@@ -1,7 +1,8 @@
+import Testing
+import WarrenConsoleKit
 import WarrenManagementModel
 import WarrenPanelKit
 import WarrenTerminal
-import Testing
 
 @testable import WarrenChanges
 @testable import WarrenClusterPanels

@@ -1,6 +1,8 @@
-import WarrenManagementModel
-import WarrenTerminal
 import Testing
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenPanelKit
+import WarrenTerminal
 
 @testable import WarrenClusterPanels
 @testable import WarrenConsoleApp

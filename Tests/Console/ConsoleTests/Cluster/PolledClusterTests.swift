@@ -1,4 +1,5 @@
 import Testing
+import WarrenConsoleKit
 import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenPanelKit

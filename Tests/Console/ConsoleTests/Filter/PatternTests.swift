@@ -1,8 +1,10 @@
+import Testing
 import WarrenConsoleKit
 import WarrenManagementModel
-import WarrenTerminal
-import Testing
+import WarrenMonitor
+import WarrenPanelKit
 import WarrenPattern
+import WarrenTerminal
 
 @testable import WarrenConsoleApp
 @testable import WarrenQueuePanels

@@ -1,9 +1,10 @@
-import WarrenManagementModel
-import WarrenPanelKit
-import WarrenConsoleKit
-import WarrenTerminal
 import Foundation
 import Testing
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenPanelKit
+import WarrenQueuePanels
+import WarrenTerminal
 import WarrenTestSupport
 
 @testable import WarrenConsoleApp

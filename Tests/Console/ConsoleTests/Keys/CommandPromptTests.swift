@@ -1,9 +1,11 @@
-import WarrenManagementModel
-import WarrenPanelKit
-import WarrenConsoleKit
-import WarrenTerminal
 import Testing
 import WarrenConfig
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
+import WarrenQueuePanels
+import WarrenTerminal
 
 @testable import WarrenConsoleApp
 

@@ -1,5 +1,8 @@
 import Testing
+import WarrenAdminPanels
+import WarrenClientPanels
 import WarrenConsoleKit
+import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenMessagesModel
 import WarrenPanelKit

@@ -1,7 +1,9 @@
-import WarrenManagementModel
-import WarrenBasics
-import WarrenTerminal
 import Testing
+import WarrenBasics
+import WarrenClusterPanels
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenTerminal
 
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor

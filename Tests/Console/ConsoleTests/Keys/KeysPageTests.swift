@@ -1,6 +1,8 @@
-import WarrenPanelKit
 import Foundation
 import Testing
+import WarrenBasics
+import WarrenPanelKit
+import WarrenTerminal
 import WarrenTestSupport
 
 @testable import WarrenConsoleApp

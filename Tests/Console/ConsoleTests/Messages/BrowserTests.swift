@@ -1,6 +1,7 @@
 import Foundation
 import Testing
 import WarrenAMQP
+import WarrenConsoleKit
 import WarrenManagementModel
 import WarrenMessagesModel
 import WarrenPanelKit

@@ -1,7 +1,9 @@
-import WarrenTerminal
 import Testing
 import WarrenAMQP
+import WarrenConsoleKit
 import WarrenMessagesModel
+import WarrenPanelKit
+import WarrenTerminal
 
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor

@@ -1,6 +1,7 @@
+import Testing
 import WarrenManagementModel
 import WarrenPanelKit
-import Testing
+import WarrenTerminal
 
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor

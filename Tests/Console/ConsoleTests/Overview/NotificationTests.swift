@@ -1,6 +1,10 @@
 import Foundation
 import Testing
+import WarrenConsoleKit
+import WarrenDiagnosis
 import WarrenManagementModel
+import WarrenPanelKit
+import WarrenTerminal
 
 @testable import WarrenConfig
 @testable import WarrenConsoleApp

@@ -1,5 +1,8 @@
-import WarrenManagementModel
 import Testing
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenPanelKit
+import WarrenTerminal
 
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor

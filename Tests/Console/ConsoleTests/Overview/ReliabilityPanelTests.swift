@@ -1,8 +1,9 @@
+import Testing
+import WarrenConsoleKit
+import WarrenDrillModel
 import WarrenManagementModel
 import WarrenPanelKit
 import WarrenTerminal
-import Testing
-import WarrenDrillModel
 
 @testable import WarrenAudit
 @testable import WarrenChanges

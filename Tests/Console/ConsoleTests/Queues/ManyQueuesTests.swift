@@ -1,10 +1,12 @@
+import Testing
+import WarrenBasics
+import WarrenConfig
+import WarrenConsoleKit
+import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenPanelKit
-import WarrenBasics
-import WarrenDiagnosis
+import WarrenQueuePanels
 import WarrenTerminal
-import Testing
-import WarrenConfig
 import WarrenTestSupport
 
 @testable import WarrenConsoleApp

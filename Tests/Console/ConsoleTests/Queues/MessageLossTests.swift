@@ -1,8 +1,10 @@
+import Foundation
+import Testing
+import WarrenClientPanels
+import WarrenDiagnosis
 import WarrenManagementModel
 import WarrenPanelKit
 import WarrenTerminal
-import Foundation
-import Testing
 
 @testable import WarrenConfig
 @testable import WarrenConsoleApp

@@ -1,7 +1,8 @@
+import Testing
 import WarrenConsoleKit
 import WarrenManagementModel
 import WarrenPanelKit
-import Testing
+import WarrenTerminal
 
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor

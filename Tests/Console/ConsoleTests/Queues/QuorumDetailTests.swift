@@ -1,8 +1,9 @@
+import Testing
 import WarrenConsoleKit
 import WarrenManagementModel
-import WarrenPanelKit
-import Testing
 import WarrenMessagesModel
+import WarrenPanelKit
+import WarrenTerminal
 
 @testable import WarrenClientPanels
 @testable import WarrenConsoleApp

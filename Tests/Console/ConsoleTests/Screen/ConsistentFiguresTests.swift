@@ -1,11 +1,12 @@
-import WarrenManagementModel
-import WarrenPanelKit
-import WarrenDiagnosis
-import WarrenTerminal
 import Foundation
 import Testing
-import WarrenTestSupport
 import WarrenConfig
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenPanelKit
+import WarrenQueuePanels
+import WarrenTerminal
+import WarrenTestSupport
 
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor

@@ -1,9 +1,10 @@
-import WarrenManagementModel
-import WarrenPanelKit
-import WarrenMonitor
-import WarrenTerminal
 import Foundation
 import Testing
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
+import WarrenTerminal
 import WarrenTestSupport
 
 @testable import WarrenChanges

@@ -1,7 +1,8 @@
-import WarrenManagementModel
-import WarrenPanelKit
 import Foundation
 import Testing
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenPanelKit
 import WarrenTestSupport
 
 @testable import WarrenConsoleApp

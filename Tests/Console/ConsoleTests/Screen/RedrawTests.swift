@@ -1,5 +1,7 @@
-import WarrenPanelKit
 import Testing
+import WarrenManagementModel
+import WarrenPanelKit
+import WarrenTerminal
 
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor

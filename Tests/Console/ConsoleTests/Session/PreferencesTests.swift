@@ -1,5 +1,8 @@
 import Foundation
 import Testing
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenMonitor
 import WarrenPanelKit
 import WarrenTerminal
 import WarrenTestSupport

@@ -1,8 +1,11 @@
 import Foundation
 import Testing
+import WarrenConsoleKit
 import WarrenDiagnosis
 import WarrenManagementModel
+import WarrenMonitor
 import WarrenPanelKit
+import WarrenQueuePanels
 import WarrenTerminal
 
 @testable import WarrenChanges

@@ -1,5 +1,6 @@
 import WarrenDiagnosis
 import WarrenManagementModel
+import WarrenPanelKit
 
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor

@@ -1,4 +1,6 @@
 import WarrenManagementModel
+import WarrenQueuePanels
+
 @testable import WarrenClientPanels
 @testable import WarrenConsoleApp
 @testable import WarrenMonitor

@@ -1,7 +1,9 @@
-import WarrenManagementModel
-import WarrenPanelKit
 import Foundation
 import Testing
+import WarrenAdminPanels
+import WarrenManagementModel
+import WarrenPanelKit
+import WarrenTerminal
 
 @testable import WarrenAudit
 @testable import WarrenClusterPanels

@@ -1,5 +1,6 @@
-import WarrenBasics
 import Testing
+import WarrenBasics
+import WarrenManagementModel
 
 @testable import WarrenConsoleApp
 

@@ -3,6 +3,7 @@ import Testing
 import WarrenAMQP
 import WarrenAMQPClient
 import WarrenBasics
+import WarrenClientPanels
 import WarrenManagementClient
 import WarrenManagementModel
 import WarrenMessages

@@ -46,7 +46,7 @@ def system(bench):
 
 @behaviour
 def long_key(bench):
-    """a key of 255 octets and one of 127 words are keys like others"""
+    """a key of 255 bytes and one of 127 words are keys like others"""
     exchange, channel, queues = bound(bench, "topic", ("a", "#.end"), ("b", "*." * 126 + "*"), ("c", "x" * 255))
     sent(channel, exchange, "x" * 255, ".".join("w" * 127), "a." * 100 + "end")
     return {name: len(messages) for name, messages in contents(channel, queues).items()}

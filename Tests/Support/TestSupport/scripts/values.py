@@ -1,4 +1,4 @@
-"""Messages with headers of every type, and a look at what became of them, octet by octet.
+"""Messages with headers of every type, and a look at what became of them, byte by byte.
 
     values.py --uri URI --declare NAME=quorum|classic|priority [--declare …]
     values.py --uri URI --fill QUEUE --count N
@@ -6,7 +6,7 @@
 
 `--fill` publishes messages 0 to N-1 and waits until the queue has them. `--check` takes everything out of a queue and
 prints one JSON line: how many of the N are `missing`, how many are there more than once (`twice`), how many are `changed`
-in any octet of their properties, headers or body, with the first that is.
+in any byte of their properties, headers or body, with the first that is.
 """
 
 import argparse
@@ -27,24 +27,24 @@ class RawProperties(spec.BasicProperties):
     """Properties as they are on the wire: pika knows neither all types of header values nor the difference between
     some of them."""
 
-    def __init__(self, octets=b""):
+    def __init__(self, raw_bytes=b""):
         super().__init__()
-        self.octets = octets
+        self.raw_bytes = raw_bytes
 
     def encode(self):
-        return [self.octets]
+        return [self.raw_bytes]
 
 
 def decode(self, encoded, offset=0):
-    self.octets = bytes(encoded[offset:])
+    self.raw_bytes = bytes(encoded[offset:])
     return self
 
 
 spec.BasicProperties.decode = decode
 
 
-def long(octets):
-    return struct.pack(">I", len(octets)) + octets
+def long(raw_bytes):
+    return struct.pack(">I", len(raw_bytes)) + raw_bytes
 
 
 def properties(number):
@@ -101,9 +101,9 @@ def check(channel, queue, count):
             if method is None:
                 break
             number = int(text.rpartition(b" ")[2]) if text.startswith(b"body ") else -1
-            if not 0 <= number < count or text != body(number) or found.octets != properties(number):
+            if not 0 <= number < count or text != body(number) or found.raw_bytes != properties(number):
                 changed += 1
-                first = first or {"body": repr(text), "properties": repr(found.octets)}
+                first = first or {"body": repr(text), "properties": repr(found.raw_bytes)}
             if 0 <= number < count:
                 seen[number] += 1
             if method.delivery_tag % 500 == 0:

@@ -2,6 +2,7 @@ import Benchmark
 import WarrenConsoleApp
 import WarrenManagementModel
 import WarrenMonitor
+import WarrenPanelKit
 import WarrenTerminal
 
 /// Ten thousand queues as a broker would list them.

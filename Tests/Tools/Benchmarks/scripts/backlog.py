@@ -37,21 +37,21 @@ class Peak:
 
 
 def disk(data):
-    octets = 0
+    byte_count = 0
     for name in os.listdir(data):
         try:
-            octets += os.stat(os.path.join(data, name)).st_blocks * 512
+            byte_count += os.stat(os.path.join(data, name)).st_blocks * 512
         except FileNotFoundError:
             # The broker needs it no more.
             pass
-    return octets / 1e6
+    return byte_count / 1e6
 
 
 def declare(client, queues):
     """All of them at once: only the last is answered."""
-    octets = b"".join(frame(1, 1, method("HHH", 50, 10, 0) + short(name) + (b"\x12" if name != queues[-1] else b"\x02")
+    frames = b"".join(frame(1, 1, method("HHH", 50, 10, 0) + short(name) + (b"\x12" if name != queues[-1] else b"\x02")
                             + long(b"")) for name in queues)
-    client.send(octets)
+    client.send(frames)
     client.read()
 
 
@@ -95,7 +95,7 @@ def drain(port, queues, count, hold=False):
     # Nothing of what is said in answer is waited for: deliveries begin with the first.
     client.send(b"".join(frame(1, 1, method("HHH", 60, 20, 0) + short(name) + short(f"{place:05}") + b"\x08" + long(b""))
                          for place, name in enumerate(queues)))
-    begin, seen, acknowledged, octets, size = time.monotonic(), 0, 0, 0, 0
+    begin, seen, acknowledged, byte_count, size = time.monotonic(), 0, 0, 0, 0
     client.socket.settimeout(60)
     while seen < count:
         try:
@@ -110,8 +110,8 @@ def drain(port, queues, count, hold=False):
                 part += client.socket.recv(1 << 20)
             for _ in range(3):
                 size += struct.unpack_from(">BHI", part, size)[2] + 8
-        octets += len(part)
-        seen = octets // size
+        byte_count += len(part)
+        seen = byte_count // size
         if not hold and (seen - acknowledged >= BLOCK or seen >= count):
             client.send(frame(1, 1, method("HHQB", 60, 80, seen, 1)))
             acknowledged = seen
@@ -139,7 +139,7 @@ def churn(broker, peak, options):
     drain(broker.ports["amqp"][0], ["churn"], options.churn)
     publisher.join()
     seconds = time.monotonic() - begin
-    print(f"{options.churn:,} messages of {options.size} octets through one queue, {options.kept} kept in ten others, one of each "
+    print(f"{options.churn:,} messages of {options.size} bytes through one queue, {options.kept} kept in ten others, one of each "
           f"held: {options.churn / seconds:,.0f}/s, {peak.take()} MB resident, {disk(broker.data):.0f} MB of disk")
 
 
@@ -163,7 +163,7 @@ def main():
         if count:
             declare(Client(broker.ports["amqp"][0]), queues)
             seconds = fill(broker.ports["amqp"][0], queues, options.size, count)
-            print(f"{count:,} messages of {options.size} octets in {options.queues:,} queues: {count / seconds:,.0f}/s confirmed, "
+            print(f"{count:,} messages of {options.size} bytes in {options.queues:,} queues: {count / seconds:,.0f}/s confirmed, "
                   f"at most {peak.take()} MB resident, {disk(data):,.0f} MB of disk")
             broker.kill()
             begin, peak.most = time.monotonic(), 0

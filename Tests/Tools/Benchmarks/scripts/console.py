@@ -39,12 +39,12 @@ class Terminal:
         return (time.perf_counter() - self.started) * 1000
 
     def drain(self, seconds):
-        """Octets that come within so many seconds."""
-        end, octets = time.perf_counter() + seconds, 0
+        """Bytes that come within so many seconds."""
+        end, byte_count = time.perf_counter() + seconds, 0
         while (left := end - time.perf_counter()) > 0:
             if select.select([self.fd], [], [], left)[0]:
-                octets += len(os.read(self.fd, 1 << 16))
-        return octets
+                byte_count += len(os.read(self.fd, 1 << 16))
+        return byte_count
 
     def key(self, key):
         """Milliseconds from a key to what is drawn first for it, and to the end of it, answers of the broker included."""
@@ -107,9 +107,9 @@ def beside_htop(console, seconds):
         other.drain(1)
     before, start = cpu(console.pid), time.perf_counter()
     htop_before = cpu(other.pid) if other else 0
-    octets = 0
+    byte_count = 0
     while time.perf_counter() - start < seconds:
-        octets += console.drain(0.25)
+        byte_count += console.drain(0.25)
         if other:
             other.drain(0.25)
     span = time.perf_counter() - start
@@ -117,7 +117,7 @@ def beside_htop(console, seconds):
     if other:
         line += f", htop beside it {(cpu(other.pid) - htop_before) / span * 100:.2f} %"
         other.end()
-    print(f"{line}; {octets / (span / 2):,.0f} octets to the terminal per refresh; {resident(console.pid):.1f} MiB resident")
+    print(f"{line}; {byte_count / (span / 2):,.0f} bytes to the terminal per refresh; {resident(console.pid):.1f} MiB resident")
 
 
 def keys(console):

@@ -27,8 +27,8 @@ def short(text):
     return bytes([len(text)]) + text.encode()
 
 
-def long(octets):
-    return struct.pack(">I", len(octets)) + octets
+def long(raw_bytes):
+    return struct.pack(">I", len(raw_bytes)) + raw_bytes
 
 
 class Client:
@@ -49,8 +49,8 @@ class Client:
         self.send(frame(1, 1, method("HH", 20, 10) + short("")))
         self.read()
 
-    def send(self, octets):
-        self.socket.sendall(octets)
+    def send(self, raw_bytes):
+        self.socket.sendall(raw_bytes)
 
     def read(self):
         kind, channel, size = struct.unpack(">BHI", self.input.read(7))
@@ -82,13 +82,13 @@ def publish(queue, body):
             + frame(2, 1, method("HHQH", 60, 0, len(body), 0)) + b"".join(frame(3, 1, part) for part in parts))
 
 
-def push(client, octets, seconds):
+def push(client, raw_bytes, seconds):
     """Sends as fast as the broker takes it; being held back is what may happen."""
     client.socket.settimeout(5)
     end = time.time() + seconds
     try:
         while time.time() < end:
-            client.send(octets)
+            client.send(raw_bytes)
     except OSError:
         pass
 

@@ -5,7 +5,7 @@
         [--sizes 1,10,100,1000,10000,100000,1000000] [-- --persistent …]
 
 Starts `warren serve --ephemeral`, or loads the broker of `--uri`. With N connections there are N publishers and N
-consumers. All publish with confirms and acknowledge by hand; what is under way is limited in octets, so that large
+consumers. All publish with confirms and acknowledge by hand; what is under way is limited in bytes, so that large
 bodies do not measure memory. Beside each size stands how fast this machine copied memory in the same moment. What
 follows `--` goes to `warren perf` as it is.
 """
@@ -14,7 +14,7 @@ import argparse, ctypes, json, pathlib, statistics, subprocess, sys, time
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "EndToEnd/Integration"))
 from brokers import Warren  # noqa: E402
 
-# Most octets of bodies under way for each publisher or consumer, and most messages.
+# Most bytes of bodies under way for each publisher or consumer, and most messages.
 IN_FLIGHT_BYTES, IN_FLIGHT = 16 << 20, 1000
 COPIED_BYTES = 256 << 20
 
@@ -72,7 +72,7 @@ def latency(report, name):
 
 
 def queue_table(load, options):
-    print("messages/s (broker's CPU us/message); 100 octets, N publishers and N consumers")
+    print("messages/s (broker's CPU us/message); 100 bytes, N publishers and N consumers")
     print(f"{'queues':>8}" + "".join(f"{f'N={each}':>20}" for each in options.connections))
     for queues in options.queues:
         print(f"{queues:8,}", end="", flush=True)
@@ -85,7 +85,7 @@ def queue_table(load, options):
 
 def size_table(load, options):
     print("one queue, one publisher, one consumer")
-    print(f"{'octets':>9} {'messages/s':>11} {'MB/s':>8} {'memcpy MB/s':>12} {'share':>7} {'CPU us/msg':>11}"
+    print(f"{'bytes':>9} {'messages/s':>11} {'MB/s':>8} {'memcpy MB/s':>12} {'share':>7} {'CPU us/msg':>11}"
           f" {'confirm p50/p99 ms':>19} {'deliver p50/p99 ms':>19}")
     for size in options.sizes:
         # Before and after, since others may use the machine.

@@ -4,7 +4,7 @@
 
 Starts both clusters with their data on the disk (Warren with --sync always on every node; RabbitMQ as it comes: its
 quorum queues sync before a confirm as well) and loads them in turn with `warren perf`: one publisher and one consumer
-connected to the node that leads, bodies of 100 octets, confirms, acknowledgements. Once with a window of unconfirmed
+connected to the node that leads, bodies of 100 bytes, confirms, acknowledgements. Once with a window of unconfirmed
 messages, once with one publish per confirm. Prints the median of the rounds, and the CPU time of all nodes together for
 each message. Exits with 1 when the first ratio is below the goal.
 """

@@ -1,5 +1,9 @@
 import Foundation
 import WarrenConfig
+import WarrenConsoleKit
+import WarrenDiagnosis
+package import WarrenPanelKit
+import WarrenTerminal
 
 extension Action {
     package static let addContext = Action(

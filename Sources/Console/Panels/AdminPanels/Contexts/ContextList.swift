@@ -1,3 +1,10 @@
+import WarrenClusterPanels
+import WarrenConsoleKit
+package import WarrenDiagnosis
+package import WarrenManagementModel
+package import WarrenMonitor
+package import WarrenPanelKit
+
 /// What the console knows of each context.
 package struct ContextList: Sendable {
     /// How long the totals of an answer are kept for the charts.

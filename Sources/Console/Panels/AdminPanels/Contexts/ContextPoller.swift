@@ -1,4 +1,7 @@
 import Synchronization
+package import WarrenManagementModel
+package import WarrenMonitor
+package import WarrenPanelKit
 
 extension PanelEffect {
     /// The figures of a context, or why there are none.

@@ -1,3 +1,12 @@
+import WarrenBasics
+import WarrenClusterPanels
+import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenMonitor
+package import WarrenPanelKit
+import WarrenTerminal
+
 /// The list of contexts: one line for each context.
 package struct ContextsPanel: ListPanel, BackgroundPanel {
     package static let title = PanelTitle(tab: "Contexts", summary: "all configured brokers; enter switches")

@@ -1,4 +1,10 @@
 import WarrenChanges
+import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
+import WarrenTerminal
 
 extension Action {
     static let exportDefinitions = Action(

@@ -1,4 +1,9 @@
 package import WarrenChanges
+package import WarrenConsoleKit
+import WarrenManagementModel
+package import WarrenMonitor
+package import WarrenPanelKit
+import WarrenTerminal
 
 /// Exports definitions, and lists the differences to a file or another broker before they are imported.
 package struct DefinitionsPanel: ListPanel {

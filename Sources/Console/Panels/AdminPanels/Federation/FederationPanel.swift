@@ -1,4 +1,8 @@
 import WarrenChanges
+package import WarrenManagementModel
+package import WarrenMonitor
+package import WarrenPanelKit
+import WarrenTerminal
 import WarrenTopology
 
 /// Every link from an upstream to a federated exchange or queue.

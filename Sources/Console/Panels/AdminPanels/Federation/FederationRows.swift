@@ -1,3 +1,9 @@
+import WarrenBasics
+import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenPanelKit
+
 /// Federation links as rows of a list.
 enum FederationRows {
     static let columns: [Column<FederationLink>] = [

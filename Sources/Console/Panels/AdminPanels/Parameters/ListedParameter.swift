@@ -1,5 +1,7 @@
 import Foundation
 import WarrenChanges
+import WarrenManagementModel
+import WarrenPanelKit
 
 /// A runtime parameter or a global one. The console keeps it only without its passwords.
 struct ListedParameter: Hashable, Sendable, Encodable {

@@ -1,5 +1,12 @@
 import Foundation
 import WarrenChanges
+import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
+import WarrenQueuePanels
+import WarrenTerminal
 
 extension Action {
     static let addParameter = Action(

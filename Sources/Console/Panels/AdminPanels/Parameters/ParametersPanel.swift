@@ -1,3 +1,8 @@
+import WarrenConsoleKit
+import WarrenManagementModel
+package import WarrenMonitor
+package import WarrenPanelKit
+
 /// The runtime parameters and the global ones.
 package struct ParametersPanel: ListPanel {
     package static let title = PanelTitle(tab: "Parameters", summary: "runtime and global parameters")

@@ -1,3 +1,5 @@
+import WarrenManagementModel
+
 /// One regular expression of a permission, and what it allows in plain words.
 struct NameRule {
     let expression: String

@@ -1,3 +1,10 @@
+import WarrenConsoleKit
+import WarrenDiagnosis
+package import WarrenManagementModel
+import WarrenMonitor
+package import WarrenPanelKit
+import WarrenTerminal
+
 /// "What may this user do here": in words, and for each queue and exchange of the vhost.
 extension ObjectDetail {
     /// The maximum number of queues, and of exchanges, that are listed. The others are counted.

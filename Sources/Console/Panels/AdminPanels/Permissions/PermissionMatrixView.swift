@@ -1,3 +1,8 @@
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenPanelKit
+import WarrenTerminal
+
 /// Draws the users as rows and the vhosts as columns, with a legend in the lower border.
 enum PermissionMatrixView {
     private static let legend = "C configure  W write  R read: all names  c w r: some  +T topic  · none"

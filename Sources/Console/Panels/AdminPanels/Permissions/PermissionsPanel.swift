@@ -1,4 +1,9 @@
+import WarrenBasics
 import WarrenChanges
+import WarrenConsoleKit
+import WarrenManagementModel
+package import WarrenMonitor
+package import WarrenPanelKit
 
 /// The matrix of users and vhosts. A row is a user; the selected cell is that user's permission in one vhost.
 package struct PermissionsPanel: ListPanel {

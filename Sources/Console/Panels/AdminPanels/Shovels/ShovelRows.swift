@@ -1,3 +1,8 @@
+import WarrenBasics
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenPanelKit
+
 /// Shovels as rows of a list.
 enum ShovelRows {
     static let columns: [Column<ShovelInfo>] = [

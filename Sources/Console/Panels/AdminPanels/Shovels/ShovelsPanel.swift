@@ -1,3 +1,8 @@
+import WarrenBasics
+package import WarrenManagementModel
+package import WarrenMonitor
+package import WarrenPanelKit
+
 /// Every shovel, including those that are defined but not running.
 package struct ShovelsPanel: ListPanel {
     package static let title = PanelTitle(tab: "Shovels", summary: "every shovel with its state")

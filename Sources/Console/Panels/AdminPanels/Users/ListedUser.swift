@@ -1,4 +1,7 @@
 import WarrenChanges
+package import WarrenConsoleKit
+package import WarrenManagementModel
+package import WarrenMonitor
 
 /// A user with its permissions. It has no password hash, so that no screen, snapshot or export can show one.
 package struct ListedUser: Hashable, Sendable, Encodable {

@@ -1,4 +1,11 @@
+import WarrenBasics
 import WarrenChanges
+import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenMonitor
+package import WarrenPanelKit
+import WarrenTerminal
 
 extension Action {
     static let addUser = Action(

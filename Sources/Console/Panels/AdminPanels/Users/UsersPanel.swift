@@ -1,4 +1,10 @@
+import WarrenBasics
 import WarrenChanges
+import WarrenClientPanels
+import WarrenConsoleKit
+import WarrenManagementModel
+package import WarrenMonitor
+package import WarrenPanelKit
 
 /// Every user, with tags and limits.
 package struct UsersPanel: ListPanel {

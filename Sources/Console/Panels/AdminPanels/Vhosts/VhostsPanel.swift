@@ -1,4 +1,10 @@
+import WarrenBasics
 import WarrenChanges
+import WarrenConsoleKit
+package import WarrenManagementModel
+package import WarrenMonitor
+package import WarrenPanelKit
+import WarrenQueuePanels
 
 /// Every vhost, with its limits and its default queue type.
 package struct VhostsPanel: ListPanel {

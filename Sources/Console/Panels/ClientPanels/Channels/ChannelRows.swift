@@ -1,3 +1,9 @@
+import WarrenBasics
+package import WarrenConsoleKit
+import WarrenDiagnosis
+package import WarrenManagementModel
+package import WarrenPanelKit
+
 /// Channels as rows of a list.
 package enum ChannelRows {
     package static let columns: [Column<ChannelInfo>] = [

@@ -1,3 +1,10 @@
+import WarrenConsoleKit
+package import WarrenDiagnosis
+package import WarrenManagementModel
+package import WarrenMonitor
+package import WarrenPanelKit
+import WarrenTerminal
+
 /// Every channel.
 package struct ChannelsPanel: ListPanel {
     package static let title = PanelTitle(tab: "Channels", key: "5", summary: "every channel")

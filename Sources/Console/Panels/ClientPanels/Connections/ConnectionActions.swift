@@ -1,4 +1,9 @@
+import WarrenBasics
 import WarrenChanges
+import WarrenDiagnosis
+import WarrenManagementModel
+package import WarrenPanelKit
+import WarrenTerminal
 
 extension Client {
     init?(_ details: ChannelDetails) {

@@ -1,3 +1,9 @@
+import WarrenBasics
+import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenPanelKit
+
 /// Client connections as rows of a list.
 enum ConnectionRows {
     static let columns: [Column<ConnectionInfo>] = [

@@ -1,3 +1,10 @@
+import WarrenConsoleKit
+package import WarrenDiagnosis
+import WarrenManagementModel
+package import WarrenMonitor
+package import WarrenPanelKit
+import WarrenTerminal
+
 /// Every client connection.
 package struct ConnectionsPanel: ListPanel {
     package static let title = PanelTitle(tab: "Connections", key: "4", summary: "every client connection")

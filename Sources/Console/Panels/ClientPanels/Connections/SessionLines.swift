@@ -1,4 +1,10 @@
 import Foundation
+import WarrenBasics
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
+import WarrenTerminal
 
 extension ObjectDetail {
     /// Puts the sessions and links of an AMQP 1.0 connection before the other lines.

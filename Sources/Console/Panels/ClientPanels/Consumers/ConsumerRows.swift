@@ -1,3 +1,9 @@
+import WarrenBasics
+import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenPanelKit
+
 /// Consumers as rows of a list.
 enum ConsumerRows {
     static let columns: [Column<ListedConsumer>] = [

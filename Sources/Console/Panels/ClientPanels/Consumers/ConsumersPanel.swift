@@ -1,3 +1,10 @@
+import WarrenConsoleKit
+package import WarrenDiagnosis
+package import WarrenManagementModel
+package import WarrenMonitor
+package import WarrenPanelKit
+import WarrenTerminal
+
 /// Every consumer, with the unacknowledged deliveries of its channel.
 package struct ConsumersPanel: ListPanel {
     package static let title = PanelTitle(tab: "Consumers", key: "9", summary: "every consumer")

@@ -1,3 +1,8 @@
+import WarrenBasics
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
+
 /// A consumer with its channel. Brokers count unacknowledged deliveries and acks for each channel only, so all
 /// consumers of a channel show the same figures.
 struct ListedConsumer: Sendable {

@@ -1,5 +1,12 @@
+import WarrenBasics
+import WarrenConsoleKit
+import WarrenDiagnosis
 import WarrenDrillModel
+import WarrenManagementModel
+import WarrenMonitor
+package import WarrenPanelKit
 import WarrenReports
+import WarrenTerminal
 
 /// The boxes above the timeline of a remote cluster. They show which nodes reach each other, and either the probe's
 /// results or the evidence for each node's state.

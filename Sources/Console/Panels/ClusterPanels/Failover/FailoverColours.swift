@@ -1,3 +1,7 @@
+import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenMonitor
 import WarrenReports
 
 extension FailoverWords {

@@ -1,5 +1,9 @@
+import WarrenConsoleKit
+import WarrenMonitor
+import WarrenPanelKit
 import WarrenRecording
 import WarrenReports
+import WarrenTerminal
 
 /// The events, one line each, with the time since the incident.
 enum FailoverEventsView {

@@ -1,3 +1,5 @@
+import WarrenTerminal
+
 /// The places of the parts of the Failover panel.
 ///
 /// The timeline and the events have a box each. A large panel adds the summary above them, and a wide one the replicas.

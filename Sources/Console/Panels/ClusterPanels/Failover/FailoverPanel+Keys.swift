@@ -1,4 +1,12 @@
+import WarrenBasics
+import WarrenConsoleKit
+package import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenMonitor
+package import WarrenPanelKit
+import WarrenQueuePanels
 import WarrenRecording
+import WarrenTerminal
 
 /// Injecting faults into a cluster, and watching it.
 extension PanelContext {

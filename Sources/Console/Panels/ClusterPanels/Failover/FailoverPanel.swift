@@ -1,4 +1,11 @@
+package import WarrenConsoleKit
+package import WarrenDiagnosis
+package import WarrenManagementModel
+package import WarrenMonitor
+package import WarrenPanelKit
+import WarrenQueuePanels
 import WarrenRecording
+import WarrenTerminal
 
 /// The failover timeline of the cluster.
 package struct FailoverPanel: BackgroundPanel {

@@ -1,5 +1,12 @@
+import WarrenBasics
+import WarrenConsoleKit
+import WarrenDiagnosis
 import WarrenDrillModel
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
 import WarrenReports
+import WarrenTerminal
 
 /// The watched queues: the confirms in each cell, and the outage.
 extension FailoverView {

@@ -1,3 +1,11 @@
+import WarrenBasics
+import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
+import WarrenTerminal
+
 /// The boxes that a large screen adds: messages, outage, safety and replicas.
 extension FailoverView {
     typealias Figure = (label: String, value: String, role: ThemeRole)

@@ -1,6 +1,12 @@
 import Foundation
+import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
 import WarrenRecording
 import WarrenReports
+import WarrenTerminal
 
 /// Draws the timeline of an incident, to the hundredth of a second: leaders, confirms, events, and what is still safe.
 enum FailoverView {

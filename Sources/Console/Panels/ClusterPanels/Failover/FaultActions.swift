@@ -1,4 +1,8 @@
 import WarrenChanges
+package import WarrenManagementModel
+package import WarrenPanelKit
+import WarrenQueuePanels
+import WarrenTerminal
 
 /// Injecting and repairing faults. The Nodes panel offers these actions too.
 extension Action {

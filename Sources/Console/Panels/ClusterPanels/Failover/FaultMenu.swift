@@ -1,3 +1,10 @@
+package import WarrenConsoleKit
+package import WarrenDiagnosis
+package import WarrenManagementModel
+package import WarrenMonitor
+package import WarrenPanelKit
+package import WarrenTerminal
+
 /// The menu of faults for a node. ←→ choose the node. A fault is chosen with its key, or with ↑↓ and Enter.
 package struct FaultMenu: PanelDialog {
     package struct Choice: Hashable, Sendable {

@@ -1,5 +1,10 @@
+import WarrenBasics
 import WarrenChanges
 import WarrenDrillModel
+package import WarrenManagementModel
+import WarrenMonitor
+package import WarrenPanelKit
+import WarrenTerminal
 
 /// Choosing the queues whose confirms are measured.
 extension Action {

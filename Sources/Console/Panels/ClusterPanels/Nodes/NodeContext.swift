@@ -1,3 +1,6 @@
+import WarrenDiagnosis
+package import WarrenManagementModel
+package import WarrenMonitor
 import WarrenReports
 
 /// What the console knows of nodes besides their own figures: their state, the queues they lead and hold, how far they

@@ -1,3 +1,9 @@
+import WarrenBasics
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
+
 extension ObjectDetail {
     init(_ node: NodeInfo, _ context: NodeContext = NodeContext(), stop: StopAnswer? = nil) {
         self.init()

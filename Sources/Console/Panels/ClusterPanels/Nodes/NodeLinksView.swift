@@ -1,3 +1,10 @@
+import WarrenBasics
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
+import WarrenTerminal
+
 /// The links between the nodes as a matrix under the list of nodes. Each link is ok, down, cut or slow. The matrix is
 /// shown if the endpoint reports its links.
 enum NodeLinksView {

@@ -1,3 +1,9 @@
+import WarrenBasics
+package import WarrenConsoleKit
+import WarrenDiagnosis
+package import WarrenManagementModel
+package import WarrenMonitor
+package import WarrenPanelKit
 package import WarrenRecording
 import WarrenReports
 

@@ -1,3 +1,11 @@
+import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenManagementModel
+package import WarrenMonitor
+package import WarrenPanelKit
+import WarrenQueuePanels
+import WarrenTerminal
+
 /// Every node.
 package struct NodesPanel: ListPanel {
     package static let title = PanelTitle(tab: "Nodes", key: "6", summary: "every node")

@@ -1,3 +1,8 @@
+import WarrenBasics
+package import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenMonitor
+
 /// The answer to "may I stop this node now?".
 package struct StopAnswer: Sendable {
     /// "yes", "wait", "no", "unknown", or how many queues would be unavailable.

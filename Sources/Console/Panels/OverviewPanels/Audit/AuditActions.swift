@@ -1,5 +1,9 @@
 import WarrenAudit
 import WarrenChanges
+import WarrenManagementModel
+import WarrenPanelKit
+import WarrenQueuePanels
+import WarrenTerminal
 
 extension Action {
     static let fix = Action(

@@ -1,5 +1,11 @@
 import WarrenAudit
+import WarrenBasics
+package import WarrenConsoleKit
 import WarrenDrillModel
+import WarrenManagementModel
+package import WarrenMonitor
+package import WarrenPanelKit
+import WarrenTerminal
 
 /// The paths on which messages can be lost, with the changes that prevent the loss.
 package struct AuditPanel: ListPanel {

@@ -1,4 +1,8 @@
 import WarrenAudit
+import WarrenBasics
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
 
 /// An audit, and the rows that the panel lists for it.
 struct AuditResults: Sendable {

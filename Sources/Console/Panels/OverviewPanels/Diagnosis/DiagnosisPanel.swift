@@ -1,4 +1,14 @@
+import WarrenBasics
+import WarrenClientPanels
+import WarrenClusterPanels
+package import WarrenConsoleKit
+package import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenMonitor
+package import WarrenPanelKit
+import WarrenQueuePanels
 import WarrenReports
+import WarrenTerminal
 
 /// Every problem with its evidence and its remedies, including the muted ones, and what was not checked.
 package struct DiagnosisPanel: ListPanel {

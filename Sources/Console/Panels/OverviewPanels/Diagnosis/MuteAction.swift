@@ -1,5 +1,8 @@
+import WarrenDiagnosis
+package import WarrenPanelKit
 import WarrenRecording
 import WarrenReports
+import WarrenTerminal
 
 extension Action {
     private static let muteTimes: [(text: String, seconds: Double?)] = [

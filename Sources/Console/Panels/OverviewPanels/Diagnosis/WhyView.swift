@@ -1,4 +1,11 @@
+import WarrenBasics
+import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
 import WarrenReports
+import WarrenTerminal
 
 /// The answer to "why?": the evidence for a problem, what will happen, what can be done, and a chart.
 struct WhyView {

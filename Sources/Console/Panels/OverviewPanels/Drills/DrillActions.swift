@@ -1,5 +1,9 @@
 import WarrenChanges
+import WarrenConsoleKit
 import WarrenDrillModel
+import WarrenManagementModel
+import WarrenPanelKit
+import WarrenTerminal
 
 extension Action {
     static let runDrill = Action(

@@ -1,4 +1,5 @@
 package import WarrenDrillModel
+package import WarrenPanelKit
 
 /// The last report of each drill, and the drill that runs.
 package struct DrillReports: Sendable {

@@ -1,5 +1,11 @@
+import WarrenBasics
+import WarrenConsoleKit
 import WarrenDrillModel
+import WarrenManagementModel
+import WarrenMonitor
+package import WarrenPanelKit
 import WarrenReports
+import WarrenTerminal
 
 /// Runs the experiments that test a broker's reliability, and shows their reports.
 package struct DrillsPanel: ListPanel, BackgroundPanel {

@@ -1,5 +1,11 @@
+import WarrenClusterPanels
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenMonitor
+package import WarrenPanelKit
 import WarrenRecording
 package import WarrenReports
+import WarrenTerminal
 
 /// Every change with its clock time: nodes, leaders, alarms, problems and the user's own actions.
 package struct EventsPanel: ListPanel, BackgroundPanel {

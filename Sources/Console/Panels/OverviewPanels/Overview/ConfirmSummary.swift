@@ -1,3 +1,10 @@
+import WarrenBasics
+import WarrenClientPanels
+import WarrenClusterPanels
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenMonitor
+
 /// What the channels report about publisher confirms. Publishes and confirms are compared on confirming channels only.
 struct ConfirmSummary: Sendable {
     /// Channels in confirm mode, and their confirms per second.

@@ -1,3 +1,10 @@
+import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
+import WarrenQueuePanels
+
 /// The rows of the overview's boxes. They are chosen and ordered once for each answer, not for each frame.
 ///
 /// Rows are ordered by the magnitude of their mean traffic, and then by name. Exact rates would shuffle them every

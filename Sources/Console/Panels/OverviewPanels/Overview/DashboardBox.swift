@@ -1,3 +1,7 @@
+package import WarrenConsoleKit
+package import WarrenPanelKit
+package import WarrenTerminal
+
 /// The boxes of the overview that can have the focus, in the order of the Tab key.
 package enum DashboardBox: CaseIterable, Sendable {
     case attention, queues, exchanges, clients, nodes, messages, confirms, unacked

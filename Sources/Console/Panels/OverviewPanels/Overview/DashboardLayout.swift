@@ -1,3 +1,5 @@
+import WarrenTerminal
+
 /// Where the boxes of the overview are.
 ///
 /// A full layout has four bands: the charts, the problems, queues beside exchanges, and the nodes. The lists get the

@@ -1,4 +1,14 @@
+import WarrenBasics
+import WarrenClientPanels
+import WarrenClusterPanels
+package import WarrenConsoleKit
+package import WarrenDiagnosis
+package import WarrenManagementModel
+package import WarrenMonitor
+package import WarrenPanelKit
+import WarrenQueuePanels
 import WarrenRecording
+import WarrenTerminal
 
 /// The broker at a glance, as a dashboard of boxes. One box has the focus, and the keys act on its selected row.
 package struct OverviewPanel: BackgroundPanel {

@@ -1,3 +1,8 @@
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
+import WarrenQueuePanels
+
 /// Chooses which of many queues the overview reads in full: the fullest, those with most unacked, and the busiest.
 ///
 /// The counts of all queues have no rates. Only the broker can rank by rate, and for that RabbitMQ collects the

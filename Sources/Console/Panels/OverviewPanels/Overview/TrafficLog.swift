@@ -1,3 +1,8 @@
+import WarrenConsoleKit
+import WarrenManagementModel
+package import WarrenMonitor
+import WarrenPanelKit
+
 /// The broker's totals over the last hour, for the charts of the overview.
 package struct TrafficLog: Sendable {
 

@@ -1,5 +1,10 @@
 import WarrenAudit
 import WarrenChanges
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
+import WarrenQueuePanels
+import WarrenTerminal
 
 extension Action {
     static let fixForUpgrade = Action(

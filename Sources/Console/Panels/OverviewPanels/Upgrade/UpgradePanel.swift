@@ -1,5 +1,12 @@
 import WarrenAudit
+import WarrenBasics
 import WarrenChanges
+package import WarrenConsoleKit
+import WarrenManagementModel
+package import WarrenMonitor
+package import WarrenPanelKit
+import WarrenQueuePanels
+import WarrenTerminal
 
 /// What must be done before an upgrade of RabbitMQ, in the order in which to do it.
 package struct UpgradePanel: ListPanel {

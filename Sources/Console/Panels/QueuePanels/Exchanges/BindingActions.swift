@@ -1,4 +1,9 @@
 import WarrenChanges
+import WarrenConsoleKit
+import WarrenDiagnosis
+package import WarrenManagementModel
+package import WarrenPanelKit
+import WarrenTerminal
 
 extension Action {
     /// Binds to the selected exchange or, in the Queues panel, binds the selected queue.

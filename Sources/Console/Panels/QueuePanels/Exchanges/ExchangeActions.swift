@@ -1,4 +1,11 @@
+import WarrenBasics
 package import WarrenChanges
+import WarrenConsoleKit
+import WarrenDiagnosis
+package import WarrenManagementModel
+import WarrenMonitor
+package import WarrenPanelKit
+import WarrenTerminal
 
 extension Action {
     static let tree = Action(

@@ -1,3 +1,8 @@
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
+
 /// Exchanges as rows of a list.
 enum ExchangeRows {
     static let columns: [Column<ExchangeInfo>] = [

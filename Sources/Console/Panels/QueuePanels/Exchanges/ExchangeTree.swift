@@ -1,3 +1,8 @@
+import WarrenBasics
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenPanelKit
+
 /// The exchanges with their bindings and destinations, as lines of a tree.
 struct ExchangeTree {
     /// Maximum number of lines: the same part of a tree may occur in many places.

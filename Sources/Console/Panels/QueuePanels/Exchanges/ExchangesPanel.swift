@@ -1,3 +1,8 @@
+import WarrenConsoleKit
+import WarrenManagementModel
+package import WarrenMonitor
+package import WarrenPanelKit
+import WarrenTerminal
 import WarrenTopology
 
 /// Every exchange, and the tree of their bindings.

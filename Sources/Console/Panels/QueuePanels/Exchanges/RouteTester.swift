@@ -1,3 +1,7 @@
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenPanelKit
+import WarrenTerminal
 import WarrenTopology
 
 extension Action {

@@ -1,3 +1,4 @@
+import WarrenConsoleKit
 import WarrenMessagesModel
 
 /// A body as it is shown: unpacked, and no longer than ``ReadMessage/keptBytes``.

@@ -1,6 +1,13 @@
 import Foundation
+import WarrenBasics
 import WarrenChanges
+import WarrenConsoleKit
+import WarrenDiagnosis
+package import WarrenManagementModel
 package import WarrenMessagesModel
+import WarrenMonitor
+package import WarrenPanelKit
+import WarrenTerminal
 
 /// Reading a queue, and what can be done with the chosen messages.
 extension Action {

@@ -1,6 +1,12 @@
 import Foundation
+import WarrenBasics
 import WarrenChanges
+import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenManagementModel
 import WarrenMessagesModel
+package import WarrenPanelKit
+import WarrenTerminal
 
 /// Browsing files of messages. A file lets the user search more messages than the browser may hold.
 extension Action {

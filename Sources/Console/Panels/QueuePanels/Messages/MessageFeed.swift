@@ -1,4 +1,9 @@
+import WarrenBasics
+package import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenManagementModel
 package import WarrenMessagesModel
+package import WarrenPanelKit
 
 /// The reading of a queue, a tail or a stream, as the Messages panel shows it.
 package struct MessageFeed: Sendable {

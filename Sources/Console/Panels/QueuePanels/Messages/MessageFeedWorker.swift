@@ -1,7 +1,10 @@
 import Foundation
 import Synchronization
 import WarrenChanges
+package import WarrenManagementModel
 package import WarrenMessagesModel
+import WarrenMonitor
+package import WarrenPanelKit
 import WarrenTopology
 
 /// A request from the console to the ``MessageFeedWorker``. The ticket identifies the reading.

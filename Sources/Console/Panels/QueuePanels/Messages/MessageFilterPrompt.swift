@@ -1,4 +1,7 @@
+import WarrenConsoleKit
 import WarrenMessagesModel
+import WarrenPanelKit
+import WarrenTerminal
 
 /// The filter of the messages while it is typed, in place of the footer. The list is updated after each key.
 struct MessageFilterPrompt: PanelDialog {

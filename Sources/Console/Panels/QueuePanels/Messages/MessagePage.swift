@@ -1,5 +1,9 @@
 import WarrenAMQP
+package import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenManagementModel
 import WarrenMessagesModel
+import WarrenTerminal
 
 /// One message with its path, properties, headers and body, as lines of one width. They are made once, not for each
 /// frame.

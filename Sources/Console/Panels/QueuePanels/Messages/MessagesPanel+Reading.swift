@@ -1,5 +1,9 @@
 import WarrenChanges
+package import WarrenManagementModel
 package import WarrenMessagesModel
+import WarrenMonitor
+package import WarrenPanelKit
+import WarrenTerminal
 
 /// Beginning the reading of a queue, a tail or a stream.
 extension PanelContext {

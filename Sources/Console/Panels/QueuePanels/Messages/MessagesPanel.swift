@@ -1,5 +1,10 @@
 import WarrenChanges
+package import WarrenConsoleKit
+import WarrenManagementModel
 import WarrenMessagesModel
+package import WarrenMonitor
+package import WarrenPanelKit
+import WarrenTerminal
 
 /// The browser for the messages of a queue, a tail and a stream.
 package struct MessagesPanel: BackgroundPanel {

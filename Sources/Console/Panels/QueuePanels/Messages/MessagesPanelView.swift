@@ -1,4 +1,10 @@
+import WarrenBasics
+import WarrenConsoleKit
+import WarrenManagementModel
 import WarrenMessagesModel
+import WarrenMonitor
+import WarrenPanelKit
+import WarrenTerminal
 
 /// The boxes of the Messages panel.
 struct MessagesLayout {

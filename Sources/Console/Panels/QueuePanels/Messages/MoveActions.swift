@@ -1,6 +1,12 @@
 import Foundation
+import WarrenBasics
 import WarrenChanges
+import WarrenDiagnosis
+package import WarrenManagementModel
 package import WarrenMessagesModel
+import WarrenMonitor
+package import WarrenPanelKit
+import WarrenTerminal
 
 extension Action {
     package static let move = Action(

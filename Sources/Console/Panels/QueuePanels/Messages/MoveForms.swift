@@ -1,5 +1,9 @@
 import Foundation
+package import WarrenConsoleKit
+import WarrenDiagnosis
+package import WarrenManagementModel
 package import WarrenMessagesModel
+package import WarrenPanelKit
 
 extension Form {
     package enum TargetType: String, CaseIterable {

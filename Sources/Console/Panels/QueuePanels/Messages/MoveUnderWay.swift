@@ -1,4 +1,7 @@
+import WarrenBasics
+import WarrenManagementModel
 package import WarrenMessagesModel
+import WarrenPanelKit
 
 /// A move of messages that runs in the background.
 package struct MoveUnderWay: Hashable, Sendable {

@@ -1,7 +1,11 @@
 import Foundation
+import WarrenBasics
 import WarrenChanges
 import WarrenConfig
+package import WarrenManagementModel
 package import WarrenMessagesModel
+package import WarrenPanelKit
+import WarrenTerminal
 
 /// The file in which a purge or a deletion keeps the messages of a queue.
 package struct QueueCopy: Hashable, Sendable {

@@ -1,5 +1,10 @@
 import Foundation
+import WarrenBasics
+import WarrenConsoleKit
+import WarrenDiagnosis
+package import WarrenManagementModel
 import WarrenMessagesModel
+package import WarrenPanelKit
 
 extension Form {
     /// Asks how to tail an exchange; the fields start with the values of `order`.

@@ -1,4 +1,7 @@
+package import WarrenConsoleKit
+import WarrenManagementModel
 package import WarrenMessagesModel
+import WarrenPanelKit
 
 /// Sending back from the list of queues. Only the messages themselves say where they go, so they are read and held
 /// first, and the confirmation then lists their destinations.

@@ -1,3 +1,8 @@
+package import WarrenManagementModel
+package import WarrenMonitor
+package import WarrenPanelKit
+import WarrenTerminal
+
 /// Every policy and operator policy.
 package struct PoliciesPanel: ListPanel {
     package static let title = PanelTitle(tab: "Policies", key: "8", summary: "every policy")

@@ -1,4 +1,10 @@
 import WarrenChanges
+import WarrenConsoleKit
+import WarrenDiagnosis
+package import WarrenManagementModel
+import WarrenMonitor
+package import WarrenPanelKit
+import WarrenTerminal
 
 extension Action {
     static let setPolicy = Action(

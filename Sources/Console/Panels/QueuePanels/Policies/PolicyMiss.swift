@@ -1,3 +1,4 @@
+import WarrenManagementModel
 import WarrenPattern
 
 /// Why a policy does not apply to a queue whose name it matches. Only one policy and one operator policy apply to a

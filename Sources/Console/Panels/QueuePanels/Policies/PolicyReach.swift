@@ -1,3 +1,5 @@
+import WarrenManagementModel
+
 /// The effect of a policy that is to be cleared, as it was read for the confirmation.
 struct PolicyReach: Hashable, Sendable {
     let policy: PolicyInfo

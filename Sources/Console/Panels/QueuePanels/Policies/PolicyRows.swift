@@ -1,3 +1,9 @@
+import WarrenBasics
+import WarrenConsoleKit
+import WarrenDiagnosis
+package import WarrenManagementModel
+import WarrenMonitor
+package import WarrenPanelKit
 import WarrenPattern
 
 /// A policy with the queues to which it applies.

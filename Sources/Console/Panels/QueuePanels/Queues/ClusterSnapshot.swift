@@ -1,3 +1,7 @@
+package import WarrenDiagnosis
+package import WarrenManagementModel
+import WarrenMonitor
+
 /// A cluster as it was read for the confirmation of a fault or of rebalancing leaders.
 package struct ClusterSnapshot: Hashable, Sendable {
     /// Maximum number of queues read: a page of the largest size.

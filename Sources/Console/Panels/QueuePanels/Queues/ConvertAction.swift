@@ -1,5 +1,9 @@
+import WarrenBasics
 import WarrenChanges
+package import WarrenManagementModel
 package import WarrenMessagesModel
+package import WarrenPanelKit
+import WarrenTerminal
 
 extension Action {
     package static let convert = Action(

@@ -1,4 +1,11 @@
+import WarrenBasics
+package import WarrenConsoleKit
+import WarrenDiagnosis
+package import WarrenManagementModel
+package import WarrenMonitor
+package import WarrenPanelKit
 import WarrenPattern
+import WarrenTerminal
 
 /// What the list says about its figures when it is made from the counts of all queues.
 extension CountedQueues {

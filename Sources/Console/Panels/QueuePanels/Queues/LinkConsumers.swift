@@ -1,3 +1,10 @@
+import WarrenBasics
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
+import WarrenTerminal
+
 /// The consumers of a queue that are links of AMQP 1.0 clients. They have credit instead of a prefetch, and no channel.
 enum LinkConsumers {
     /// The table of the other consumers, if there are any, and then a table of the links.

@@ -1,3 +1,5 @@
+import WarrenManagementModel
+
 /// A member of a quorum queue that does not keep up with the leader.
 struct MemberLag: Hashable, Sendable {
     /// A member lags if it is at least this many entries behind. The broker asks the members one after another, so

@@ -1,4 +1,9 @@
 import WarrenChanges
+import WarrenConsoleKit
+import WarrenDiagnosis
+package import WarrenManagementModel
+import WarrenMonitor
+package import WarrenPanelKit
 import WarrenTopology
 
 /// A queue as the form describes it, with its dead-letter queue if it gets one.

@@ -1,3 +1,7 @@
+import WarrenConsoleKit
+import WarrenPanelKit
+import WarrenTerminal
+
 /// The boxes of all parts of a queue's detail, on a screen that has room for them together. Each part gets its whole
 /// width, so that a large screen cuts nothing that a small one shows.
 struct PaneGrid {

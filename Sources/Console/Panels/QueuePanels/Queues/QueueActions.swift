@@ -1,5 +1,10 @@
+import WarrenBasics
 import WarrenChanges
+package import WarrenManagementModel
 import WarrenMessagesModel
+import WarrenMonitor
+package import WarrenPanelKit
+import WarrenTerminal
 
 /// Declaring, purging and deleting queues.
 extension Action {

@@ -1,3 +1,8 @@
+import WarrenConsoleKit
+import WarrenManagementModel
+package import WarrenMonitor
+package import WarrenPanelKit
+
 /// The charts of one queue: its rates and its backlog.
 package enum QueueCharts {
     package static func all(_ ref: ObjectRef, _ monitor: MonitorState) -> [TimeChart] {

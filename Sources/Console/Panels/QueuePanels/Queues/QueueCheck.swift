@@ -1,3 +1,8 @@
+import WarrenDiagnosis
+package import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
+
 /// A condition that a queue must meet for an action.
 struct QueueCheck: Sendable {
     /// Why a queue does not meet it; nil if it does.

@@ -1,3 +1,9 @@
+import WarrenBasics
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenPanelKit
+import WarrenTerminal
+
 /// Draws one queue: what it is, its charts, its consumers, its arguments.
 enum QueueDetailView {
     /// The boxes of the view, from the top.

@@ -1,4 +1,10 @@
+import WarrenBasics
 import WarrenChanges
+import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenPanelKit
+import WarrenTerminal
 
 /// The retry and dead-letter queues that are folded into the row of a work queue.
 struct QueueFamily: Sendable {

@@ -1,3 +1,9 @@
+import WarrenBasics
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
+
 /// The nodes that hold a queue's contents: the leader, the followers with their log positions, or the mirrors.
 struct QueueMembers {
     /// The nodes, the leader first.

@@ -1,4 +1,9 @@
 import Foundation
+import WarrenBasics
+import WarrenConsoleKit
+import WarrenManagementModel
+package import WarrenPanelKit
+import WarrenTerminal
 import WarrenTopology
 
 /// Where the messages of a queue are, and the rules by which a quorum queue delivers them again: a part of its detail.

@@ -1,4 +1,7 @@
+import WarrenBasics
 package import WarrenChanges
+package import WarrenManagementModel
+package import WarrenPanelKit
 
 extension Mutation {
     package static func declareQueue(_ id: QueueID, _ settings: QueueSettings) -> Mutation {

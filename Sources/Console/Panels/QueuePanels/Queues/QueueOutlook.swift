@@ -1,3 +1,9 @@
+import WarrenBasics
+package import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenMonitor
+import WarrenPanelKit
+
 /// Where the backlog of a queue is heading.
 package struct QueueOutlook: Sendable {
     /// The change of the ready messages per second over the last minute; nil until enough samples are there.

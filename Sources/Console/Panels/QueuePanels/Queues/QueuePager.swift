@@ -1,3 +1,8 @@
+package import WarrenConsoleKit
+package import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
+
 /// Lets the broker sort and filter the queues, because there may be too many to load. The broker sends one page.
 /// If there are many queues, the monitor makes that page from the counts of all (``CountedQueues``).
 struct QueuePager: ListArranger {

@@ -1,3 +1,10 @@
+import WarrenBasics
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenMonitor
+package import WarrenPanelKit
+import WarrenTerminal
+
 /// A part of a queue's detail.
 package enum QueuePane: String, CaseIterable, Sendable {
     case consumers, bindings, members, settings, messages, path

@@ -1,3 +1,7 @@
+import WarrenBasics
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenPanelKit
 import WarrenTopology
 
 /// Where the messages of a queue come from, and where its dead letters go.

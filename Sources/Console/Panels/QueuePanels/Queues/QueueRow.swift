@@ -1,3 +1,9 @@
+import WarrenBasics
+package import WarrenDiagnosis
+package import WarrenManagementModel
+package import WarrenMonitor
+package import WarrenPanelKit
+
 /// A queue with what the diagnosis says of it.
 ///
 /// A class, because a queue has many figures, which a structure would copy whenever rows are sorted or filtered.

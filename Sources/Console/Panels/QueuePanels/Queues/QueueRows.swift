@@ -1,3 +1,11 @@
+import WarrenBasics
+import WarrenConsoleKit
+import WarrenDiagnosis
+package import WarrenManagementModel
+import WarrenMonitor
+package import WarrenPanelKit
+import WarrenTerminal
+
 /// A column of the queues. Its value needs only the queue, so that the monitor can filter 100,000 queues without
 /// making their rows.
 private struct QueueColumn {

@@ -1,3 +1,9 @@
+package import WarrenConsoleKit
+import WarrenManagementModel
+package import WarrenMonitor
+package import WarrenPanelKit
+import WarrenTerminal
+
 /// Every queue, a page at a time.
 package struct QueuesPanel: ListPanel, BackgroundPanel {
     package static let title = PanelTitle(tab: "Queues", key: "2", summary: "every queue")

@@ -1,4 +1,7 @@
 import WarrenChanges
+import WarrenManagementModel
+package import WarrenPanelKit
+import WarrenTerminal
 
 extension Action {
     package static let rebalance = Action(

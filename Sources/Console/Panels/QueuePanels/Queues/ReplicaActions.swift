@@ -1,4 +1,10 @@
 import WarrenChanges
+import WarrenConsoleKit
+import WarrenDiagnosis
+package import WarrenManagementModel
+import WarrenMonitor
+package import WarrenPanelKit
+import WarrenTerminal
 
 /// Changing the members of a quorum queue.
 extension Action {

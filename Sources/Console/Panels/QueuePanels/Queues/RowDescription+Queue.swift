@@ -1,3 +1,9 @@
+import WarrenBasics
+import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenPanelKit
+
 extension RowDescription {
     static let mirrorsAdvice = "RabbitMQ 4 has no mirrored queues. :convert makes it a quorum queue."
 

@@ -1,3 +1,9 @@
+import WarrenBasics
+import WarrenConsoleKit
+package import WarrenManagementModel
+import WarrenMonitor
+package import WarrenPanelKit
+
 extension PanelContext {
     /// The selected or open queue.
     var targetQueue: QueueID? { target(as: ObjectRef.queue) }

@@ -1,4 +1,8 @@
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenPanelKit
 import WarrenPattern
+import WarrenTerminal
 
 /// The settings of a queue, one on each line, each with its origin: an argument, a policy or an operator policy. A
 /// setting that has no effect says why, and so does a policy that matches the queue and does not apply.

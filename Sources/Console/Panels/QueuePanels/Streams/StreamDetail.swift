@@ -1,3 +1,11 @@
+import WarrenBasics
+import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
+import WarrenTerminal
+
 extension ObjectDetail {
     /// The details of a stream. `consumers` come with the single queue, so they are nil until it was read.
     init(_ stream: StreamInfo, first: FirstOffset?, consumers: [ConsumerInfo]?, _ state: any PanelContext) {

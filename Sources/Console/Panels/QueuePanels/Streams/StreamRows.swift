@@ -1,3 +1,8 @@
+import WarrenBasics
+import WarrenConsoleKit
+package import WarrenManagementModel
+import WarrenPanelKit
+
 /// The columns and rows of the list of streams.
 enum StreamRows {
     static let columns: [Column<StreamInfo>] = [

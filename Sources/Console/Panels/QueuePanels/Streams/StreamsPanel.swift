@@ -1,3 +1,8 @@
+package import WarrenManagementModel
+package import WarrenMonitor
+package import WarrenPanelKit
+import WarrenTerminal
+
 /// Every stream, with its readers and publishers.
 package struct StreamsPanel: ListPanel, BackgroundPanel {
     package static let title = PanelTitle(tab: "Streams", summary: "every stream, with offsets and readers")

@@ -25,7 +25,7 @@ const patience = 10 * time.Second
 type plan struct {
 	uri      string
 	seconds  float64
-	size     int // octets of a body
+	size     int // bytes of a body
 	window   int // most unconfirmed publishes; 0 for transient messages without confirms
 	ackBatch int // deliveries acknowledged at once
 	prefetch int // most unacknowledged deliveries
@@ -181,7 +181,7 @@ func main() {
 	var plan plan
 	flag.StringVar(&plan.uri, "uri", "amqp://guest:guest@127.0.0.1:5672/", "AMQP URI of the broker")
 	flag.Float64Var(&plan.seconds, "duration", 5, "seconds of publishing")
-	flag.IntVar(&plan.size, "size", 100, "octets of a body")
+	flag.IntVar(&plan.size, "size", 100, "bytes of a body")
 	flag.IntVar(&plan.window, "confirms", 1000, "most unconfirmed publishes; 0 for transient messages without confirms")
 	flag.IntVar(&plan.ackBatch, "ack-batch", 100, "deliveries acknowledged at once")
 	flag.IntVar(&plan.prefetch, "prefetch", 500, "most unacknowledged deliveries")

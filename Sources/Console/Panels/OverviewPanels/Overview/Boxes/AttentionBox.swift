@@ -1,4 +1,11 @@
+import WarrenBasics
+import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
 import WarrenReports
+import WarrenTerminal
 
 /// One line for each cause: what, since when, and the key that helps. Its effects are listed under it, if there is
 /// room.

@@ -1,3 +1,7 @@
+import WarrenBasics
+import WarrenConsoleKit
+import WarrenTerminal
+
 /// A column of a small table in a box. Unlike the tables of panels, it is neither sorted nor scrolled sideways.
 struct BoxColumn<Item> {
     private static var gap: Int { 2 }

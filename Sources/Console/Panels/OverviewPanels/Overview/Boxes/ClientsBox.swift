@@ -1,3 +1,12 @@
+import WarrenBasics
+import WarrenClientPanels
+import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
+import WarrenTerminal
+
 /// The busiest channels, on a screen with rows to spare.
 struct ClientsBox: BoxView {
     private let state: any PanelContext

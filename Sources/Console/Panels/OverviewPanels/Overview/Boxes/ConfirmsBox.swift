@@ -1,3 +1,11 @@
+import WarrenBasics
+import WarrenClusterPanels
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
+import WarrenTerminal
+
 /// Publisher confirms: their rate, how many are awaited, and the clients that publish without them.
 struct ConfirmsBox: BoxView {
     private let state: any PanelContext

@@ -1,3 +1,11 @@
+import WarrenBasics
+import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
+import WarrenTerminal
+
 /// The exchanges as a tree with live rates: exchange, binding, queue.
 struct ExchangesBox: BoxView {
     /// Any further branches of an exchange are summed up in one line, even on a large screen.

@@ -1,3 +1,11 @@
+import WarrenBasics
+import WarrenConsoleKit
+import WarrenDiagnosis
+package import WarrenManagementModel
+package import WarrenMonitor
+import WarrenPanelKit
+import WarrenTerminal
+
 /// What comes in, what goes out, and what waits.
 struct MessagesBox: BoxView {
     private let state: any PanelContext

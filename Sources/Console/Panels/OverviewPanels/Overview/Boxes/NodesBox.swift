@@ -1,4 +1,12 @@
+import WarrenBasics
+import WarrenClusterPanels
+import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
 import WarrenReports
+import WarrenTerminal
 
 /// The nodes: one line for each, or side by side if the box has fewer lines.
 struct NodesBox: BoxView {

@@ -1,3 +1,11 @@
+import WarrenBasics
+import WarrenConsoleKit
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
+import WarrenQueuePanels
+import WarrenTerminal
+
 /// The worst and the busiest queues.
 struct QueuesBox: BoxView {
     /// The number of values in the narrowest trend.

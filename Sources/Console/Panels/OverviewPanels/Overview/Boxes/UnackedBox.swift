@@ -1,4 +1,12 @@
+import WarrenBasics
+import WarrenConsoleKit
+import WarrenDiagnosis
+import WarrenManagementModel
+import WarrenMonitor
+import WarrenPanelKit
+import WarrenQueuePanels
 import WarrenReports
+import WarrenTerminal
 
 /// The deliveries that consumers hold, against their prefetch, and the time since the last ack.
 struct UnackedBox: BoxView {

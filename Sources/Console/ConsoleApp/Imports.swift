@@ -1,2 +1,0 @@
-@_exported public import WarrenAdminPanels
-@_exported public import WarrenOverviewPanels

@@ -1,2 +1,0 @@
-@_exported public import WarrenClientPanels
-@_exported public import WarrenClusterPanels
