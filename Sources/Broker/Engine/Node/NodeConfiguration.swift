@@ -4,7 +4,7 @@ package import WarrenJournal
 /// The settings of a node.
 package struct NodeConfiguration {
     /// Warren's version, for clients, management and `warren --version`. The changelog's first heading has it too.
-    package static let version = "0.3.0"
+    package static let version = "0.4.0"
 
     /// Name in the cluster, as in "warren1@localhost".
     package var name: String
