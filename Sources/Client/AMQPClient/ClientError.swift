@@ -9,6 +9,10 @@ package enum ClientError: Error, Hashable, Sendable, CustomStringConvertible {
     case badTLS(String)
     /// The connection could not be opened, or the broker stopped answering.
     case unreachable(String)
+    /// The broker's certificate has expired, or no known CA has issued it.
+    case untrustedCertificate
+    /// The broker's certificate does not name the host. The text has the details.
+    case wrongHost(String)
     /// The proxy did not open a tunnel to the broker.
     case proxyFailed(String)
     /// The broker closed the channel or the connection.
@@ -26,6 +30,9 @@ package enum ClientError: Error, Hashable, Sendable, CustomStringConvertible {
         case .badURI(let reason): "the AMQP URI cannot be used: \(reason)"
         case .badTLS(let reason): "TLS cannot be used: \(reason)"
         case .unreachable(let reason), .proxyFailed(let reason): "no connection: \(reason)"
+        case .untrustedCertificate:
+            "no connection: the broker's certificate is not signed by a known CA; specify its CA with cacertfile"
+        case .wrongHost(let details): "no connection: the broker's certificate is for another host: \(details)"
         case .refused(let code, let text): "the broker refused with \(code): \(text)"
         case .otherCluster(let name): "the broker belongs to another cluster, \(name)"
         case .disconnected: "the broker closed the connection"

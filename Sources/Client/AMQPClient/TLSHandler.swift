@@ -61,14 +61,12 @@ extension ClientError {
             switch error {
             case .handshakeFailed(let reason):
                 let text = "\(reason)"
-                self = .unreachable(
-                    text.contains("CERTIFICATE_VERIFY_FAILED")
-                        ? "the broker's certificate is not signed by a known CA; specify its CA with cacertfile"
-                        : "the TLS handshake failed: \(text)")
+                let isUntrusted = text.contains("CERTIFICATE_VERIFY_FAILED")
+                self = isUntrusted ? .untrustedCertificate : .unreachable("the TLS handshake failed: \(text)")
             case .uncleanShutdown: self = .disconnected
             default: self = .unreachable("TLS: \(error)")
             }
-        case is NIOSSLExtraError: self = .unreachable("the broker's certificate is for another host: \(error)")
+        case is NIOSSLExtraError: self = .wrongHost("\(error)")
         default: return nil
         }
     }

@@ -162,3 +162,14 @@ extension EndpointError {
         }
     }
 }
+
+extension UnreachableReason {
+    /// Why an AMQP connection could not be opened, or has ended.
+    init(amqp error: any Error) {
+        switch error {
+        case ClientError.untrustedCertificate: self = .certificate(.untrusted)
+        case ClientError.wrongHost: self = .certificate(.wrongHost)
+        default: self = .other("\(error)")
+        }
+    }
+}

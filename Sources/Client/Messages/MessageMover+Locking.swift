@@ -49,7 +49,8 @@ private struct ConnectionLock: QueueLock {
 
     static func failure(_ error: any Error) -> EndpointError {
         error is CancellationError
-            ? .cancelled : EndpointError(ending: "the conversion", error) ?? .unreachable("AMQP", reason: "\(error)")
+            ? .cancelled
+            : EndpointError(ending: "the conversion", error) ?? .unreachable("AMQP", reason: .init(amqp: error))
     }
 
     func count(_ queue: String) async throws(EndpointError) -> (ready: Int, consumers: Int) {

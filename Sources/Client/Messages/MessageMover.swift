@@ -136,7 +136,8 @@ package final class MessageMover: MessageMoving {
                 plan, consuming: consuming, hold: hold, publishing: publishing, on: loop, report: report)
             result = .success(await run.run())
         } catch {
-            result = .failure(EndpointError(ending: "the move", error) ?? .unreachable("AMQP", reason: "\(error)"))
+            result = .failure(
+                EndpointError(ending: "the move", error) ?? .unreachable("AMQP", reason: .init(amqp: error)))
         }
         for end in [consuming, publishing] { await end?.connection.close() }
         return try result.get()
@@ -154,7 +155,7 @@ package final class MessageMover: MessageMoving {
             } catch {
                 if let refusal = EndpointError(ending: "the move", error) { throw refusal }
                 let atProxy = if case ClientError.proxyFailed = error { true } else { false }
-                failure = .unreachable("\(uri)", reason: "\(error)", atProxy: atProxy)
+                failure = .unreachable("\(uri)", reason: .init(amqp: error), atProxy: atProxy)
             }
         }
         throw failure

@@ -113,7 +113,7 @@ extension MessageMover: PermissionChecking {
             return value
         } catch {
             await connection?.close()
-            throw EndpointError(ending: "the move", error) ?? .unreachable("AMQP", reason: "\(error)")
+            throw EndpointError(ending: "the move", error) ?? .unreachable("AMQP", reason: .init(amqp: error))
         }
     }
 }

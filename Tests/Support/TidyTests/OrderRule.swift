@@ -19,7 +19,8 @@ enum OrderRule {
                     return nil
                 }
                 let next = code.dropFirst(number + 1).first?.trimmingCharacters(in: .whitespaces) ?? ""
-                let sorts = code[number].contains("sorted") || next.hasPrefix(".") && next.contains("sorted")
+                let sortsOnNextLine = next.hasPrefix(".") && next.contains("sorted")
+                let sorts = code[number].contains("sorted") || sortsOnNextLine
                 let isExcused = file.lines[max(number - 1, 0)...number].contains { $0.contains("order-free:") }
                 return sorts || isExcused ? nil : "\(file.path):\(number + 1): \(name)"
             }
